@@ -4,12 +4,11 @@ import { activeRender, isObserved } from "../../../../../shared/api/browser/mod.
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { Badge, type Tone } from "../../components/mod.ts";
-import { GROUP } from "../../api/resources.ts";
-import { type FleetRelease, TONES } from "../../fleet/model.ts";
+import { TONES } from "../../fleet/model.ts";
 import { describeEntryProblem, HealthBadge, ResultBadge, STATE_TONES } from "./entry_state.tsx";
 import type { Live } from "./live_api.ts";
 import type { TreeNode } from "./tree_model.ts";
-import { readHookState, type Staleness } from "../../../../../shared/api/state/mod.ts";
+import { readHookState, shortenCause, type Staleness } from "../../../../../shared/api/state/mod.ts";
 
 export interface TreeContext {
   release: Release;
@@ -17,17 +16,10 @@ export interface TreeContext {
   stale: Staleness;
   releaseStale: Staleness;
   live: Live<LiveTree>;
-  /** For a root that follows another tool, its Releases by name. */
-  applications: ReadonlyMap<string, FleetRelease>;
-}
-
-/** The root's own results for such a Release only say that it is applied. */
-export function findApplication({ key }: TreeNode, { applications }: TreeContext): FleetRelease | undefined {
-  return key.group === GROUP && key.kind === "Release" ? applications.get(key.name) : undefined;
 }
 
 export function NodeHealth({ node, context }: { node: TreeNode; context: TreeContext }): JSX.Element | null {
-  const { state } = findApplication(node, context) ?? {};
+  const { state } = node.application ?? {};
   if (state) return <Badge tone={TONES[state]}>{state}</Badge>;
   if (node.entry) return <HealthBadge entry={node.entry} stale={context.stale} />;
   if (node.hook) return <ResultBadge {...readHookState(node.hook, context.stale)} />;
@@ -46,10 +38,12 @@ function selectLiveTone({ live, severity }: TreeNode): Tone {
 }
 
 /** Returns the cause of an object's problem, or else what its badge does not show. */
-export function describeNode({ entry, hook, live }: TreeNode, release: Release): string {
+export function describeNode({ entry, hook, live, application }: TreeNode, release: Release): string {
+  const finding = application?.findings[0];
+  if (finding) return finding.summary ?? shortenCause(finding.message);
   if (entry) {
     const isCurrent = entry.renderRef === activeRender(release.status)?.renderRef || isObserved(entry);
-    return entry.cause || describeEntryProblem(entry) || (isCurrent ? entry.message ?? "" : "From an earlier Render");
+    return entry.cause || describeEntryProblem(entry) || (isCurrent ? entry.message ?? "" : "From an earlier version");
   }
   if (hook) return readHookState(hook).message;
   if (!live?.containers || live.status === "Succeeded") return live?.cause ?? "";

@@ -1,9 +1,11 @@
 /** Shows the selected object: its logs, difference, events and manifests. @module */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { isHubOnly } from "../../../../../shared/api/browser/mod.ts";
 import type { LiveObject } from "../../../../../shared/api/live/mod.ts";
 import { Empty, Icon, Loading } from "../../components/mod.ts";
-import { navigate, useQuery, withQuery } from "../../router.ts";
+import { RELEASES } from "../../api/resources.ts";
+import { navigate, objectHref, useQuery, withQuery } from "../../router.ts";
 import { ActionBar } from "../actions/action_bar.tsx";
 import { objectActions } from "../actions/release_actions.tsx";
 import { Banner } from "../common/layout.tsx";
@@ -11,11 +13,11 @@ import { EntryBadges } from "./entry_state.tsx";
 import { useLive } from "./live_api.ts";
 import { FieldChanges, ObjectDifference, recordedDifference } from "./live_difference.tsx";
 import { LiveNotices } from "./live_notices.tsx";
-import { describeNode, findApplication, NodeHealth, type TreeContext } from "./node_state.tsx";
+import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { ObjectEvents } from "./object_events.tsx";
 import { ObjectSummary } from "./object_summary.tsx";
 import { PodLogs } from "./pod_logs.tsx";
-import { canOwnPods, listPodNodes, parseId, selectionHref, type TreeNode } from "./tree_model.ts";
+import { canOwnPods, isRelease, listPodNodes, parseId, selectionHref, type TreeNode } from "./tree_model.ts";
 import { hasDrifted, isHookFailing, rankProblem } from "../../../../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../../../shared/base/yaml/mod.ts";
@@ -30,8 +32,8 @@ interface PanelProps {
 const VIEWS = ["Summary", "Logs", "Difference", "Events", "Live", "Desired"] as const;
 type View = typeof VIEWS[number];
 
-const isFailing = ({ entry, hook, live }: TreeNode): boolean =>
-  entry ? rankProblem(entry) > 2 : hook ? isHookFailing(hook) : live?.cause !== undefined;
+const isFailing = ({ entry, hook, live, application, severity }: TreeNode): boolean =>
+  application ? severity > 2 : entry ? rankProblem(entry) > 2 : hook ? isHookFailing(hook) : live?.cause !== undefined;
 
 const LINES_PER_PAGE = 2_000;
 const KEY = /^([ -]*)([\w./-]+:)( .*|)$/s;
@@ -50,7 +52,10 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
   const ref = useRef<HTMLElement>(null);
   const [query] = useQuery("view");
   const [isMaximized, setMaximized] = useState(false);
-  const hasLogs = canOwnPods(key, (node?.entry ?? node?.hook)?.cause) || (node ? listPodNodes(node).length > 0 : false);
+  const isChild = release.spec.hub !== undefined && isRelease(key);
+  const hasLogs = !isChild && canOwnPods(key, (node?.entry ?? node?.hook)?.cause) ||
+    (node ? listPodNodes(node).length > 0 : false);
+  const isLoaded = isHubOnly(release) || live.data !== undefined;
   // The view does not change under the reader when the object's state does.
   const [defaultView] = useState(() => selectDefaultView(node, hasLogs));
   const view = VIEWS.find((name) => name.toLowerCase() === query) ?? defaultView;
@@ -85,7 +90,9 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
     }
     const manifest = view === "Live" ? data.live : data.desired;
     if (manifest) return <Manifest key={view} label={`${view} manifest`} manifest={manifest} />;
-    if (view === "Desired") return <Empty title="No desired manifest">The current Render does not provide one.</Empty>;
+    if (view === "Desired") {
+      return <Empty title="No desired manifest">The current version does not contain this object.</Empty>;
+    }
     return (
       <Empty title="No live object">It does not exist, cannot be read, or does not belong to this application.</Empty>
     );
@@ -106,9 +113,14 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
         <h2>
           <span class="kind">{key.kind}</span> {key.name}
         </h2>
-        {node?.entry && !findApplication(node, context)
+        {node?.entry && !node.application
           ? <EntryBadges entry={node.entry} stale={stale} />
           : node && <NodeHealth node={node} context={context} />}
+        {isChild && (
+          <a class="button compact" href={`${objectHref(RELEASES, key.namespace, key.name)}?tab=objects`}>
+            Open Release
+          </a>
+        )}
         {actions.length > 0 && (
           <div>
             <ActionBar key={id} actions={actions} />
@@ -140,9 +152,9 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
         ))}
       </nav>
       <div class="panel-body" role="group" aria-label={view} tabIndex={view === "Logs" ? undefined : 0}>
-        {!node && live.data && <Banner tone="unknown">This object is not among the Release's current objects.</Banner>}
+        {!node && isLoaded && <Banner tone="unknown">This object is not among the Release's current objects.</Banner>}
         {view === "Summary" &&
-          (node ? <ObjectSummary node={node} context={context} /> : !live.data && !live.error && <Loading />)}
+          (node ? <ObjectSummary node={node} context={context} /> : !isLoaded && !live.error && <Loading />)}
         {view === "Logs" && <PodLogs node={node} context={context} />}
         {needsObject && (
           <>

@@ -25,7 +25,7 @@ export function ObjectSummary({ node, context }: { node: TreeNode; context: Tree
         Wave: entry && (entry.wave ?? 0),
         "Hook phase": hook?.phase,
         Created: live?.createdAt && <Time at={live.createdAt} />,
-        Message: entry?.message ?? describeNode(node, context.release),
+        Message: !node.application && entry?.message || describeNode(node, context.release),
         Restarts: node.restarts,
         Images: lines(live?.images),
         Containers: live?.containers?.map((container) => (

@@ -1,17 +1,19 @@
-/** Shows the tree from a Release to its Pods. Only the rows in the viewport are rendered. @module */
+/** Shows the objects from a Release to its Pods as a table. Only the rows in the viewport are rendered. @module */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { Icon, type IconName, useViewport, visibleRange } from "../../components/mod.ts";
+import { useViewport, visibleRange } from "../../components/mod.ts";
 import { navigate } from "../../router.ts";
 import { StateBadge } from "../common/conditions.tsx";
 import { Time } from "../../components/time.tsx";
-import { describeNode, findApplication, NodeHealth, type TreeContext } from "./node_state.tsx";
-import { selectionHref, type TreeRow } from "./tree_model.ts";
+import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
+import { KindIcon } from "./object_icon.tsx";
+import { type Expanded, type FilteredTree, listRows, selectionHref, type TreeRow } from "./tree_model.ts";
 import { ResultBadge } from "./entry_state.tsx";
 import { readObjectDrift } from "../../../../../shared/api/state/mod.ts";
 
-interface TreeProps {
-  rows: TreeRow[];
+export interface TreeProps {
+  tree: FilteredTree;
+  expanded: Expanded;
   selected: string;
   context: TreeContext;
   onExpand(id: string, isExpanded: boolean): void;
@@ -23,20 +25,8 @@ const LEADING_ROWS = 2;
 const COLUMNS = ["Object", "Health", "Drift", "Restarts", "Images", "Details"];
 const ACTIVE_ROW_ID = "active-object";
 
-const FAMILIES: [RegExp, IconName][] = [
-  [/^Pod$/, "pod"],
-  [/^(Deployment|StatefulSet|DaemonSet)$/, "ReleaseSets"],
-  [/^ReplicaSet$/, "replicas"],
-  [/^(Cron)?Job$/, "job"],
-  [/^(Service|Ingress|Gateway|NetworkPolicy|\w*Route)$/, "network"],
-  [/^ConfigMap$/, "file"],
-  [/Secret$/, "lock"],
-  [/^Namespace$/, "folder"],
-  [/^(PersistentVolume|StorageClass)/, "volume"],
-  [/^(ServiceAccount|(Cluster)?Role(Binding)?)$/, "user"],
-];
-
-export function ObjectTree({ rows, selected, context, onExpand }: TreeProps): JSX.Element {
+export function ObjectTree({ tree, expanded, selected, context, onExpand }: TreeProps): JSX.Element {
+  const rows = useMemo(() => listRows(tree, expanded), [tree, expanded]);
   const [ref, { top, height }] = useViewport();
   const [activeId, setActiveId] = useState(selected);
   const [start, end] = visibleRange(top, height, ROW_HEIGHT, rows.length);
@@ -178,9 +168,7 @@ function RowContent(
           </span>
         </span>
         <NodeHealth node={node} context={context} />
-        {findApplication(node, context)
-          ? <span />
-          : entry && <ResultBadge {...readObjectDrift(entry, context.stale)} />}
+        {node.application ? <span /> : entry && <ResultBadge {...readObjectDrift(entry, context.stale)} />}
         <span class={`${restarts ? "restarts" : "muted"} ${liveClass}`}>{restarts}</span>
         <span class={`mono truncate ${liveClass}`} title={images.join("\n")}>
           {images.map((image) => image.replace(/^.*\//, "").replace(/(@sha256:.{7}).*/, "$1")).join(", ")}
@@ -196,9 +184,4 @@ function RowContent(
       </Cells>
     </div>
   );
-}
-
-/** Shows the family of a kind as an icon, so that a tree can be scanned without reading it. */
-function KindIcon({ kind }: { kind: string }): JSX.Element {
-  return <Icon name={FAMILIES.find(([pattern]) => pattern.test(kind))?.[1] ?? "object"} />;
 }

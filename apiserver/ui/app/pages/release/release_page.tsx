@@ -1,10 +1,10 @@
 /** The page of one Release. @module */
 import type { JSX } from "preact";
-import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { isHubOnly, monitoredEntries, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
 import { listConditions, readInventoryStaleness, readReleaseState } from "../../../../../shared/api/state/mod.ts";
-import { type Loaded, type StaleCauses, useGet, useObject, useStale } from "../../api/hooks.ts";
+import { type Loaded, useGet, useObject, useStale } from "../../api/hooks.ts";
 import {
   apiPath,
   CLUSTERS,
@@ -14,13 +14,12 @@ import {
   RELEASE_SETS,
   RELEASES,
 } from "../../api/resources.ts";
-import { Await, Empty, PageHeader, SignalBadge, SIGNALS } from "../../components/mod.ts";
+import { Await, PageHeader, SignalBadge, SIGNALS } from "../../components/mod.ts";
 import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { releaseActions } from "../actions/release_actions.tsx";
 import { findCondition, SIGNAL_TITLES, StateBadge } from "../common/conditions.tsx";
 import { Events } from "../common/events.tsx";
-import { formatCount } from "../common/format.ts";
-import { type ObjectKey, ObjectPage, SearchBox, Tabs } from "../common/layout.tsx";
+import { type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
 import { getSourceObjectRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
 import { ChartValues } from "./chart_values.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
@@ -29,21 +28,9 @@ import { History } from "./history.tsx";
 import { Hooks } from "./hooks.tsx";
 import { Notices } from "./notices.tsx";
 import { Overview } from "./overview.tsx";
-import { buildObjectTree, findWorstProblem, type Inventory, listRows, selectionHref } from "./tree_model.ts";
-import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
-import { navigate, useQuery, withQuery } from "../../router.ts";
-import { WORST_PROBLEM } from "./cause_link.ts";
-import { Waves } from "./entry_state.tsx";
-import { useLive } from "./live_api.ts";
-import { LiveNotices } from "./live_notices.tsx";
-import { ObjectPanel } from "./object_panel.tsx";
-import { ObjectTree } from "./object_tree.tsx";
-import {
-  ApplicationCounts,
-  ApplicationProblems,
-  type RootApplications,
-  useRootApplications,
-} from "./root_applications.tsx";
+import type { Inventory } from "./tree_model.ts";
+import { ObjectExplorer } from "./object_explorer.tsx";
+import { ApplicationCounts, ApplicationProblems, useRootApplications } from "./root_applications.tsx";
 
 /** Watches the inventory, without the entries that the Release no longer manages. It is empty before the first apply. */
 function useInventory({ namespace, name }: ObjectKey): Loaded<Inventory> {
@@ -104,7 +91,9 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
               ),
               "Objects": () => (
                 <Await value={inventory}>
-                  {(data) => <Objects release={release} inventory={data} stale={stale} applications={applications} />}
+                  {(data) => (
+                    <ObjectExplorer release={release} inventory={data} stale={stale} applications={applications} />
+                  )}
                 </Await>
               ),
               "Hooks": () => (
@@ -160,81 +149,5 @@ function SourceLink({ source, mayBeCopy }: { source: ObjectRef; mayBeCopy: boole
       {resource.kind}{" "}
       <ObjectLink {...source} name={data?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? name} />
     </span>
-  );
-}
-
-/** The Objects tab: the tree with its filters, next to the details of the selected object. */
-function Objects(
-  { release, inventory, stale, applications }: {
-    release: Release;
-    inventory: Inventory;
-    stale: StaleCauses;
-    applications: RootApplications;
-  },
-): JSX.Element {
-  const [search] = useQuery("q");
-  const [wave] = useQuery("wave");
-  const [problems, setProblems] = useQuery("problems");
-  const [selected] = useQuery("object");
-  const [expanded, setExpanded] = useState<ReadonlyMap<string, boolean>>(new Map());
-  const live = useLive<LiveTree>(isHubOnly(release) ? undefined : { release, subresource: "objects" });
-  const tree = useMemo(() => buildObjectTree(inventory, live.data?.objects), [inventory, live.data]);
-  const { rows, matches } = useMemo(
-    () => listRows(tree, { search, wave, problemsOnly: problems !== "", expanded }),
-    [tree, search, wave, problems, expanded],
-  );
-  useLayoutEffect(() => {
-    if (selected !== WORST_PROBLEM) return;
-    const worst = findWorstProblem(tree);
-    // If no object has a problem, the conditions on the overview have the cause.
-    navigate(worst ? selectionHref(worst.key) : withQuery({ tab: "", object: "" }), { replace: true });
-  }, [selected]);
-  if (tree.nodes.size === 0) {
-    return <Empty title="No objects">The Release does not manage any objects at the moment.</Empty>;
-  }
-  const context = {
-    release,
-    stale: readInventoryStaleness(readReleaseState(release, stale)),
-    releaseStale: stale,
-    applications: applications.byName,
-    live,
-  };
-  const isOpen = selected !== "" && selected !== WORST_PROBLEM;
-  const isLoading = !isHubOnly(release) && !live.data && !live.error;
-  return (
-    <>
-      <div class={isOpen ? "toolbar tree-filters open" : "toolbar tree-filters"}>
-        <SearchBox label="Search objects" />
-        <label class="check">
-          <input type="checkbox" checked={!!problems} onChange={() => setProblems(problems ? "" : "true")} />
-          Problems only
-        </label>
-        <span class="muted" role="status">
-          {matches.toLocaleString("en")} of {formatCount(tree.nodes.size, "object")}
-          {isLoading && ", loading Pods…"}
-        </span>
-        {(wave || (release.status?.waves?.length ?? 0) > 1) && (
-          <Waves release={release} isStale={stale.Healthy !== undefined} selected={wave} />
-        )}
-      </div>
-      <LiveNotices live={live} subject="Pods and other live objects" unreadable={live.data?.unreadable} />
-      <div class={isOpen ? "explorer open" : "explorer"}>
-        {rows.length === 0
-          ? (
-            <Empty icon="search" title="No objects match">
-              <a href={withQuery({ q: "", wave: "", problems: "" })}>Clear the filters</a>
-            </Empty>
-          )
-          : (
-            <ObjectTree
-              rows={rows}
-              selected={selected}
-              context={context}
-              onExpand={(id, isExpanded) => setExpanded(new Map(expanded).set(id, isExpanded))}
-            />
-          )}
-        {isOpen && <ObjectPanel key={selected} id={selected} node={tree.nodes.get(selected)} context={context} />}
-      </div>
-    </>
   );
 }

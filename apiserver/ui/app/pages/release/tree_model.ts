@@ -1,6 +1,8 @@
 /** Merges a Release's inventory with its live objects into a tree, and selects the rows to show. @module */
 import type { LiveKey, LiveNode } from "../../../../../shared/api/live/mod.ts";
 import type { HookRecord, InventoryEntry } from "../../../../../shared/api/mod.ts";
+import { GROUP } from "../../api/resources.ts";
+import { type FleetRelease, isNotable } from "../../fleet/model.ts";
 import { withQuery } from "../../router.ts";
 import { hookObject, isHookFailing, rankProblem, readHookState } from "../../../../../shared/api/state/mod.ts";
 
@@ -17,6 +19,8 @@ export interface TreeNode {
   /** The latest run, if the object is a hook in several phases. */
   hook?: HookRecord;
   live?: LiveNode;
+  /** For a Release of a root that follows another tool. The root's own results only say that it is applied. */
+  application?: FleetRelease;
   parent?: TreeNode;
   children: TreeNode[];
   /** The worst severity of the object and of those below it. */
@@ -58,7 +62,12 @@ export function selectionHref(key: LiveKey | undefined, view = ""): string {
   return withQuery({ tab: "objects", object: key ? formatId(key) : "", view, pod: "", container: "", previous: "" });
 }
 
-export function buildObjectTree({ entries, hooks }: Inventory, objects: LiveNode[] = []): Tree {
+/** @param applications for a root that follows another tool, its Releases by name */
+export function buildObjectTree(
+  { entries, hooks }: Inventory,
+  objects: LiveNode[],
+  applications: ReadonlyMap<string, FleetRelease>,
+): Tree {
   const nodes = new Map<string, TreeNode>();
   function add({ group = "", kind, namespace = "", name }: LiveKey): TreeNode {
     const key = { group, kind, namespace, name };
@@ -69,7 +78,11 @@ export function buildObjectTree({ entries, hooks }: Inventory, objects: LiveNode
   for (const hook of hooks.toSorted((a, b) => (a.startedAt ?? "").localeCompare(b.startedAt ?? "", "en"))) {
     Object.assign(add(hookObject(hook)), { hook, severity: isHookFailing(hook) ? 5 : 0 });
   }
-  for (const entry of entries) Object.assign(add(entry), { entry, severity: rankProblem(entry) });
+  for (const entry of entries) {
+    const application = isRelease(entry) ? applications.get(entry.name) : undefined;
+    const severity = Math.max(rankProblem(entry), application ? rankApplication(application) : 0);
+    Object.assign(add(entry), { entry, application, severity });
+  }
   const byUid = new Map<string, TreeNode>();
   for (const live of objects) {
     const parent = byUid.get(live.ownerUid ?? "");
@@ -96,6 +109,14 @@ export function buildObjectTree({ entries, hooks }: Inventory, objects: LiveNode
   );
   return { roots, nodes };
 }
+
+export function isRelease({ group, kind }: LiveKey): boolean {
+  return group === GROUP && kind === "Release";
+}
+
+/** Places an application's state on the scale of `rankProblem`. */
+const rankApplication = (application: FleetRelease): number =>
+  application.state === "Failing" ? 4 : isNotable(application) ? 2 : 0;
 
 const isOldRevision = ({ kind, ownerUid, status }: LiveNode): boolean =>
   kind === "ReplicaSet" && ownerUid !== undefined && status?.startsWith("0/0") === true;
@@ -128,35 +149,49 @@ export interface TreeFilter {
   search: string;
   wave: string;
   problemsOnly: boolean;
-  /** The nodes that the user has expanded or collapsed. */
-  expanded: ReadonlyMap<string, boolean>;
 }
 
-/** Returns the visible rows and the number of matching objects. A match keeps its owners and the objects below it. */
-export function listRows({ roots }: Tree, filter: TreeFilter): { rows: TreeRow[]; matches: number } {
+export interface FilteredTree {
+  roots: TreeNode[];
+  /** Each matching node, with its matching children. */
+  matches: Map<TreeNode, TreeNode[]>;
+  isSearch: boolean;
+}
+
+/** Whether the user has unfolded or folded a node, by its ID. */
+export type Expanded = ReadonlyMap<string, boolean>;
+
+/** A match keeps its owners and the objects below it. */
+export function filterTree({ roots }: Tree, filter: TreeFilter): FilteredTree {
   const words = filter.search.toLowerCase().split(/\s+/).filter(Boolean);
-  const kept = new Map<TreeNode, TreeNode[]>();
+  const matches = new Map<TreeNode, TreeNode[]>();
   function keep(node: TreeNode, isOwnerMatch: boolean): boolean {
     if (filter.problemsOnly && node.severity === 0) return false;
     const isMatch = isOwnerMatch || matchesWords(node, words);
     const children = node.children.filter((child) => keep(child, isMatch));
-    if (isMatch || children.length > 0) kept.set(node, children);
-    return kept.has(node);
+    if (isMatch || children.length > 0) matches.set(node, children);
+    return matches.has(node);
   }
+  const isInWave = ({ entry }: TreeNode) => !filter.wave || entry && `${entry.wave ?? 0}` === filter.wave;
+  const isSearch = words.length > 0;
+  return { roots: roots.filter((node) => isInWave(node) && keep(node, !isSearch)), matches, isSearch };
+}
+
+/** Returns the visible rows of the table. */
+export function listRows({ roots, matches, isSearch }: FilteredTree, expanded: Expanded): TreeRow[] {
   const rows: TreeRow[] = [];
   function append(siblings: TreeNode[], above: boolean[]): void {
     siblings.forEach((node, index) => {
-      const children = kept.get(node)!;
+      const children = matches.get(node)!;
       const guides = [...above, index < siblings.length - 1];
-      const isOpen = filter.expanded.get(node.id) ??
-        (words.length > 0 || node.severity > 2 || children.length <= MAX_EXPANDED_CHILDREN);
+      const isOpen = expanded.get(node.id) ??
+        (isSearch || node.severity > 2 || children.length <= MAX_EXPANDED_CHILDREN);
       rows.push({ node, guides, isExpanded: children.length > 0 ? isOpen : undefined });
       if (isOpen) append(children, guides);
     });
   }
-  const isInWave = ({ entry }: TreeNode) => !filter.wave || entry && `${entry.wave ?? 0}` === filter.wave;
-  append(roots.filter((node) => isInWave(node) && keep(node, words.length === 0)), []);
-  return { rows, matches: kept.size };
+  append(roots, []);
+  return rows;
 }
 
 function matchesWords({ key, live, hook }: TreeNode, words: string[]): boolean {

@@ -1,0 +1,143 @@
+/** Folds the healthy objects of a tree into groups, and places its cards from left to right. @module */
+// @ts-types="@types/d3-hierarchy"
+import { hierarchy, type HierarchyRectangularNode, partition } from "d3-hierarchy";
+import type { Release } from "../../../../../shared/api/mod.ts";
+import { hasDrifted, readHookState, readObjectHealth } from "../../../../../shared/api/state/mod.ts";
+import { describeNode } from "./node_state.tsx";
+import { canOwnPods, type Expanded, type FilteredTree, type TreeNode } from "./tree_model.ts";
+
+/** An object, a group of healthy objects of one kind, or the Release. */
+export interface Card {
+  id: string;
+  kind: string;
+  name: string;
+  /** Unset for a group and for the Release. */
+  node?: TreeNode;
+  /** The objects of a group. */
+  members?: TreeNode[];
+  /** Whether the card has a line for drift and restarts. */
+  hasNotes?: boolean;
+  restarts?: number;
+  cause?: string;
+  /** Unset for a card that cannot be folded. */
+  isExpanded?: boolean | undefined;
+  children: Card[];
+}
+
+/** `x0` is the top of the card, and `y0` is its left edge, because d3 lays out from top to bottom. */
+export type PlacedCard = HierarchyRectangularNode<Card>;
+
+export interface Graph {
+  /** Each card precedes its children. The first one is the Release. */
+  cards: PlacedCard[];
+  width: number;
+  height: number;
+}
+
+/** These sizes are in pixels, and match graph.css. */
+export const CARD_WIDTH = 248;
+export const COLUMN_GAP = 40;
+const ROW_GAP = 10;
+const BASE_HEIGHT = 36;
+const LINE_HEIGHT = 17;
+const NOTES_HEIGHT = 24;
+const NAME_CHARACTERS_PER_LINE = 27;
+const CAUSE_CHARACTERS_PER_LINE = 30;
+
+/** More healthy siblings of one kind become a group. A small application still shows its workloads and Pods. */
+const MAX_UNGROUPED = { workloads: 6, pods: 4, others: 2 };
+
+/** @param revealed the IDs of objects whose groups start unfolded */
+export function buildGraph(
+  release: Release,
+  { roots, matches, isSearch }: FilteredTree,
+  expanded: Expanded,
+  revealed: ReadonlySet<string>,
+): Graph {
+  const hasNamespaces = new Set(roots.map(({ key }) => key.namespace).filter(Boolean)).size > 1;
+  const isRevealed = (node: TreeNode): boolean => revealed.has(node.id) || node.children.some(isRevealed);
+
+  function toCard(node: TreeNode): Card {
+    const { id, key, entry, hook, application, parent } = node;
+    const children = matches.get(node)!;
+    const isExpanded = children.length > 0 ? expanded.get(id) ?? true : undefined;
+    const name = hasNamespaces && key.namespace && !parent ? `${key.namespace}/${key.name}` : key.name;
+    const restarts = isExpanded ? 0 : node.restarts ?? 0;
+    const hasCause = node.severity > 0 && (!parent || node.live?.cause !== undefined);
+    return {
+      id,
+      kind: hook ? `${key.kind}, ${hook.phase} hook` : key.kind,
+      name,
+      node,
+      hasNotes: restarts > 0 || (application ? application.words.length > 1 : entry !== undefined && hasDrifted(entry)),
+      restarts,
+      cause: hasCause ? describeNode(node, release) : "",
+      isExpanded,
+      children: isExpanded ? toCards(children, id) : [],
+    };
+  }
+
+  function toGroup(id: string, members: TreeNode[]): Card {
+    const { kind } = members[0]!.key;
+    const isExpanded = expanded.get(id) ?? members.some(isRevealed);
+    const restarts = isExpanded ? 0 : members.reduce((sum, { restarts = 0 }) => sum + restarts, 0);
+    const name = `${members.length.toLocaleString("en")} ${pluralize(kind)}`;
+    const children = isExpanded ? members.map(toCard) : [];
+    return { id, kind, name, members, hasNotes: restarts > 0, restarts, isExpanded, children };
+  }
+
+  function toCards(siblings: TreeNode[], parentId: string): Card[] {
+    const groups = Map.groupBy(siblings, (node) => !isSearch && findGroup(node) || node);
+    return [...groups].flatMap(([group, members]) =>
+      members.length > limitUngrouped(members[0]!) ? toGroup(`${parentId}*${group}`, members) : members.map(toCard)
+    );
+  }
+
+  return placeCards({ id: "*", kind: "Release", name: release.metadata.name, children: toCards(roots, "") });
+}
+
+/** Returns a name that healthy objects share if one badge is true of them all, and undefined for any other object. */
+function findGroup({ key, severity, application, entry, hook, live }: TreeNode): string | undefined {
+  const state = application?.state ?? (entry ? readObjectHealth(entry) : hook && readHookState(hook))?.state ??
+    live?.health;
+  if (severity > 0 || !["Healthy", "Ready", "Succeeded"].includes(state ?? "")) return undefined;
+  const status = application || entry || hook ? state : live?.status;
+  return [key.kind, key.group, status?.replaceAll(" ", "")].filter(Boolean).join(".");
+}
+
+function limitUngrouped({ key }: TreeNode): number {
+  return MAX_UNGROUPED[key.kind === "Pod" ? "pods" : canOwnPods(key, undefined) ? "workloads" : "others"];
+}
+
+function pluralize(kind: string): string {
+  if (/(ss|us|x|ch|sh)$/.test(kind)) return `${kind}es`;
+  return kind.endsWith("s") ? kind : `${kind.replace(/(?<![aeou])y$/, "ie")}s`;
+}
+
+export function countLines({ name, cause = "" }: Card): { name: number; cause: number } {
+  return {
+    name: Math.min(4, Math.ceil(name.length / NAME_CHARACTERS_PER_LINE)),
+    cause: Math.min(3, Math.ceil(cause.length / CAUSE_CHARACTERS_PER_LINE)),
+  };
+}
+
+/** The height follows from the text, so that cards outside the viewport need not be rendered. */
+export function measureCard(card: Card): number {
+  const { name, cause } = countLines(card);
+  return BASE_HEIGHT + (name + cause) * LINE_HEIGHT + (card.hasNotes ? NOTES_HEIGHT : 0);
+}
+
+/**
+ * Gives each card a band that is high enough for its children, and puts it at the top of that band. The worst problem
+ * is then a straight line from the Release, and a card stays in place when it unfolds.
+ */
+function placeCards(release: Card): Graph {
+  const root = hierarchy(release).eachAfter((card) => {
+    const below = card.children?.reduce((sum, { value }) => sum + value!, 0) ?? 0;
+    Object.assign(card, { value: Math.max(below, measureCard(card.data) + ROW_GAP) });
+  });
+  const [width, height] = [(root.height + 1) * (CARD_WIDTH + COLUMN_GAP), root.value!];
+  const cards: PlacedCard[] = [];
+  partition<Card>().size([height, width]).round(true)(root).eachBefore((card) => cards.push(card));
+  return { cards, width: width - COLUMN_GAP, height: height - ROW_GAP };
+}
