@@ -95,7 +95,7 @@ async function measureStored(kubeconfig: string, client: KubeClient): Promise<Ro
   }
   const fleetFrame = await measureScrolling(page, ".fleet", "scrollLeft");
   for (let round = 0; round < ROUNDS; round++) {
-    await page.goto(new URL(`/ui/releases/default/${LARGE_RELEASE}?tab=objects`, page.url()).href, {
+    await page.goto(new URL(`/ui/releases/default/${LARGE_RELEASE}?tab=objects&layout=table`, page.url()).href, {
       waitUntil: "commit",
     });
     opened.push(await waitFor(page, TREE));
@@ -112,7 +112,7 @@ async function measureStored(kubeconfig: string, client: KubeClient): Promise<Ro
 
 /** Returns the milliseconds from the start of a page load until the tree has all live objects. */
 async function measureTree(page: Page, { objects }: LiveSystem): Promise<Row[]> {
-  const url = new URL("/ui/releases/default/large?tab=objects&q=team", page.url()).href;
+  const url = new URL("/ui/releases/default/large?tab=objects&layout=table&q=team", page.url()).href;
   // The search expands all nodes. The column titles and the Release are rows too.
   const complete = `${TREE}[aria-rowcount="${objects + 2}"]`;
   const opened = [];

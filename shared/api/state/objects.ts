@@ -46,7 +46,7 @@ export function readHookState(hook: HookRecord, stale: Staleness = {}): ObjectRe
 function toResult(state: ObjectResult["state"] | undefined, cause: string | undefined, isCurrent = true): ObjectResult {
   if (cause !== undefined) return { state: "Stale", outdated: state && { state, cause } };
   if (state && isCurrent) return { state };
-  return { state: "Unknown", outdated: state && { state, cause: "The result is for an earlier Render" } };
+  return { state: "Unknown", outdated: state && { state, cause: "The result is for an earlier version" } };
 }
 
 export function isHookFailing(hook: HookRecord): boolean {

@@ -113,6 +113,7 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
     await lines.getByText("Error: simulated crash").waitFor();
     assert.ok(await panel.getByLabel("Previous run").isChecked());
     await see(page, "End of the previous run");
+    await page.getByRole("button", { name: "Table" }).click();
     await checkAccessibility(page, "tree-log");
     await panel.getByRole("button", { name: "Maximize the details" }).click();
     await tree.waitFor({ state: "hidden" });
@@ -195,7 +196,7 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
   });
 
   await step("the tree updates, and marks what it cannot refresh or read", async () => {
-    await open("shop?tab=objects&object=problem&view=events");
+    await open("shop?tab=objects&layout=table&object=problem&view=events");
     await tree.getByRole("link", { name: /^web-\w+-\w+$/ }).click();
     await openView("Events");
     await panel.getByText("BackOff", { exact: true }).waitFor();
@@ -253,7 +254,7 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
     });
     const config = parseYaml(kubeconfig).value as { users: { user: { as?: string } }[] };
     config.users[0]!.user.as = "ann";
-    const viewer = await browser.open(toYaml(config), "/ui/releases/default/shop?tab=objects");
+    const viewer = await browser.open(toYaml(config), "/ui/releases/default/shop?tab=objects&layout=table");
     await see(viewer, /permission "get" on releases\/objects/);
     await viewer.getByRole("row", { name: /ConfigMap settings.*Drifted/ }).click();
     await viewer.getByRole("rowheader", { name: "/data/currency" }).waitFor();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { OWNER_LABEL, RELEASES } from "../../../shared/api/mod.ts";
-import type { KubeClient } from "../../../shared/kube/client/mod.ts";
+import { API_VERSION, GROUP, OWNER_LABEL, RELEASE_INVENTORIES, RELEASES } from "../../../shared/api/mod.ts";
+import type { KubeClient, KubeObject } from "../../../shared/kube/client/mod.ts";
 import { withServer } from "../../support/apiserver/server.ts";
 import { checkAccessibility, startBrowser } from "../../support/ui/browser.ts";
 import { putRelease } from "../../support/ui/fleet.ts";
@@ -134,6 +134,23 @@ Deno.test("the Fleet page shows observed applications under their own names", (t
       await page.getByRole("button", { name: "1 Uncompared" }).click();
       await page.locator("tbody tr").nth(1).waitFor({ state: "detached" });
       assert.match(await page.locator("tbody").innerText(), /^\s*plugin[^]*Unconverted/);
+    });
+
+    await t.step("and their root's graph has their own states, and leads to them", async () => {
+      const applied = { group: GROUP, kind: "Release", namespace: "default", state: "Healthy" };
+      const inventory = ["feedback-0", "plugin", "publisher", "search-api"].map((name) => (
+        { ...applied, name: `${name}.helmrelease-prod`, renderRef: "sha256-1", assessedRenderRef: "sha256-1" }
+      ));
+      const metadata = { namespace: "default", name: "root-convoy-hub" };
+      const object = { apiVersion: API_VERSION, kind: "ReleaseInventory", metadata, inventory };
+      await admin.create(RELEASE_INVENTORIES, object as KubeObject);
+      await page.goto(new URL("/ui/releases/default/root-convoy-hub?tab=objects", page.url()).href);
+      await page.getByRole("treeitem", { name: /^Release publisher.*Differing/ }).waitFor();
+      await checkAccessibility(page, "root-graph");
+      await page.getByRole("treeitem").nth(1).filter({ hasText: /search-api.*Failing/ }).click();
+      await checkAccessibility(page, "root-graph-details");
+      await page.getByRole("link", { name: "Open Release" }).click();
+      await page.getByRole("heading", { level: 1, name: "search-api" }).waitFor();
     });
 
     await t.step("and each tile counts the rows that it lists, also for unconverted ones", async () => {

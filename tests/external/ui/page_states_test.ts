@@ -57,6 +57,9 @@ Deno.test("a user of one namespace gets only the permitted actions, and a page f
     await using browser = await startBrowser();
     const page = await browser.open(await server.kubeconfigFor("ann", []), "/ui/releases/default/shop?tab=objects");
     await page.getByText("5,000 of 5,000 objects").waitFor();
+    await page.getByRole("treeitem", { name: "5,000 ConfigMaps" }).waitFor();
+    await page.getByRole("button", { name: "Table" }).click();
+    await page.getByRole("link", { name: "c0", exact: true }).waitFor();
     assert.ok(await page.getByRole("row").count() < 50);
     // Chromium animates the scroll, and a busy browser can drop or interrupt the animation.
     await eventually(async () => {

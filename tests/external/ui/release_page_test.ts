@@ -48,6 +48,7 @@ Deno.test("the Release page explains a failure, and each action previews its cha
 
   await step("objects, history, diff, events and status writers", async () => {
     await openTab(page, "Objects");
+    await page.getByRole("button", { name: "Table" }).click();
     await page.getByRole("row", { name: /ConfigMap settings apps/ }).waitFor();
     await checkAccessibility(page, "release-objects");
     await page.getByRole("link", { name: /Wave 1/ }).click();
@@ -126,7 +127,8 @@ Deno.test("the Release page explains a failure, and each action previews its cha
 
   await step("restart one workload", async () => {
     await openTab(page, "Objects");
-    await page.getByRole("row", { name: /^Deployment web/ }).click();
+    await page.getByRole("button", { name: "Graph" }).click();
+    await page.getByRole("treeitem", { name: /^Deployment web/ }).click();
     await preview(page, "Restart workload", "No other workload is restarted");
     await checkAccessibility(page, "action-restart-workload");
     await confirm(page, "Restart workload");
@@ -227,7 +229,7 @@ Deno.test("the Release page shows observed objects, and Sync deploys the preview
   const page = await browser.open(await adminKubeconfig(system), "/ui/releases/default/shop");
   await see(page, "Observed:");
   await openTab(page, "Objects");
-  await page.getByRole("row", { name: /ConfigMap settings.*Missing.*Missing/ }).waitFor();
+  await page.getByRole("treeitem", { name: /ConfigMap settings.*Missing.*Missing/ }).waitFor();
 
   await system.addRelease("shop", { spec: { syncPolicy: "Manual" } });
   await page.getByText("needs a manual sync").getByRole("button", { name: "Sync" }).waitFor();

@@ -3,6 +3,8 @@
 import { hierarchy, type HierarchyRectangularNode, partition } from "d3-hierarchy";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { hasDrifted, readHookState, readObjectHealth } from "../../../../../shared/api/state/mod.ts";
+import { GROUP } from "../../api/resources.ts";
+import { getHeadword } from "../../fleet/model.ts";
 import { describeNode } from "./node_state.tsx";
 import { canOwnPods, type Expanded, type FilteredTree, type TreeNode } from "./tree_model.ts";
 
@@ -41,11 +43,12 @@ const ROW_GAP = 10;
 const BASE_HEIGHT = 36;
 const LINE_HEIGHT = 17;
 const NOTES_HEIGHT = 24;
-const NAME_CHARACTERS_PER_LINE = 27;
-const CAUSE_CHARACTERS_PER_LINE = 30;
+/** Each matches as much text as fits on one line, which the browser ends at a hyphen or a space. */
+const NAME_LINE = /.{1,27}(?:$|(?<=-))|.{27}/gs;
+const CAUSE_LINE = /.{1,34}(?:$|\s)|.{34}/gs;
 
 /** More healthy siblings of one kind become a group. A small application still shows its workloads and Pods. */
-const MAX_UNGROUPED = { workloads: 6, pods: 4, others: 2 };
+const MAX_UNGROUPED = { workloads: 8, pods: 4, others: 2 };
 
 /** @param revealed the IDs of objects whose groups start unfolded */
 export function buildGraph(
@@ -69,7 +72,8 @@ export function buildGraph(
       kind: hook ? `${key.kind}, ${hook.phase} hook` : key.kind,
       name,
       node,
-      hasNotes: restarts > 0 || (application ? application.words.length > 1 : entry !== undefined && hasDrifted(entry)),
+      hasNotes: restarts > 0 ||
+        (application ? node.severity > 0 && application.words.length > 1 : entry !== undefined && hasDrifted(entry)),
       restarts,
       cause: hasCause ? describeNode(node, release) : "",
       isExpanded,
@@ -98,15 +102,17 @@ export function buildGraph(
 
 /** Returns a name that healthy objects share if one badge is true of them all, and undefined for any other object. */
 function findGroup({ key, severity, application, entry, hook, live }: TreeNode): string | undefined {
-  const state = application?.state ?? (entry ? readObjectHealth(entry) : hook && readHookState(hook))?.state ??
-    live?.health;
-  if (severity > 0 || !["Healthy", "Ready", "Succeeded"].includes(state ?? "")) return undefined;
+  const state = application
+    ? getHeadword(application)
+    : (entry ? readObjectHealth(entry) : hook && readHookState(hook))?.state ?? live?.health;
+  if (severity > 0 || !["Healthy", "Ready", "Matching", "Succeeded"].includes(state ?? "")) return undefined;
   const status = application || entry || hook ? state : live?.status;
   return [key.kind, key.group, status?.replaceAll(" ", "")].filter(Boolean).join(".");
 }
 
 function limitUngrouped({ key }: TreeNode): number {
-  return MAX_UNGROUPED[key.kind === "Pod" ? "pods" : canOwnPods(key, undefined) ? "workloads" : "others"];
+  if (key.kind === "Pod") return MAX_UNGROUPED.pods;
+  return canOwnPods(key, undefined) || key.group === GROUP ? MAX_UNGROUPED.workloads : MAX_UNGROUPED.others;
 }
 
 function pluralize(kind: string): string {
@@ -116,8 +122,8 @@ function pluralize(kind: string): string {
 
 export function countLines({ name, cause = "" }: Card): { name: number; cause: number } {
   return {
-    name: Math.min(4, Math.ceil(name.length / NAME_CHARACTERS_PER_LINE)),
-    cause: Math.min(3, Math.ceil(cause.length / CAUSE_CHARACTERS_PER_LINE)),
+    name: Math.min(5, name.match(NAME_LINE)?.length ?? 1),
+    cause: Math.min(3, cause.match(CAUSE_LINE)?.length ?? 0),
   };
 }
 

@@ -4,7 +4,7 @@ import { activeRender, isObserved } from "../../../../../shared/api/browser/mod.
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { Badge, type Tone } from "../../components/mod.ts";
-import { TONES } from "../../fleet/model.ts";
+import { getHeadword, TONES } from "../../fleet/model.ts";
 import { describeEntryProblem, HealthBadge, ResultBadge, STATE_TONES } from "./entry_state.tsx";
 import type { Live } from "./live_api.ts";
 import type { TreeNode } from "./tree_model.ts";
@@ -19,7 +19,7 @@ export interface TreeContext {
 }
 
 export function NodeHealth({ node, context }: { node: TreeNode; context: TreeContext }): JSX.Element | null {
-  const { state } = node.application ?? {};
+  const state = node.application && getHeadword(node.application);
   if (state) return <Badge tone={TONES[state]}>{state}</Badge>;
   if (node.entry) return <HealthBadge entry={node.entry} stale={context.stale} />;
   if (node.hook) return <ResultBadge {...readHookState(node.hook, context.stale)} />;
