@@ -1,43 +1,32 @@
 /** Corrects what a report says about the objects that apply other applications. @module */
-import { formatOrigin } from "../../shared/api/mod.ts";
 import type { PlannedRelease, PlanReport, ReportOrigin } from "../../shared/api/plan/mod.ts";
 import { readOrigin } from "../../shared/convert/follow/assemble.ts";
 import type { ConvertedRepository } from "../../shared/convert/follow/convert_repository.ts";
-import type { ConvertedRoot } from "./conversions.ts";
 import type { Applier } from "./entry_points/entry_point.ts";
 
-/** Returns the {@link formatOrigin} of each object that applies an application. */
+/** Returns the `formatOrigin` of each object that applies an application. */
 export function listParents(sides: readonly ConvertedRepository[]): Set<string> {
   const releases = sides.flatMap(({ objects }) => objects).filter(({ kind }) => kind === "Release");
   return new Set(releases.flatMap((release) => readOrigin(release).parents ?? []));
 }
 
 /**
- * Names each generated Application by the path that it applies. A parent has a Release only while it has an error or
- * objects of its own, so gaining or losing that Release is no installation or removal.
+ * Names each generated Application by the path that it applies. It exists on both sides, so gaining or losing its Release
+ * is no installation or removal.
  */
 export function describeParents(
   report: PlanReport,
-  roots: readonly ConvertedRoot[],
   appliers: readonly Applier[],
 ): PlanReport {
   const findApplier = (origin: ReportOrigin | undefined): Applier | undefined =>
     appliers.find(({ cluster, name }) =>
       origin?.cluster === cluster && origin.object?.kind === "Application" && origin.object.name === name
     );
-  const staying = new Map(
-    roots.map(({ settings, base, merged }) => [
-      settings.cluster.name,
-      listParents([base]).intersection(listParents([merged])),
-    ]),
-  );
-  const stays = ({ cluster, origin }: PlannedRelease): boolean =>
-    Boolean(origin?.object && staying.get(cluster)?.has(formatOrigin(origin.object)));
   return {
     ...report,
     releases: report.releases.map((release): PlannedRelease => {
       const applier = findApplier(release.origin);
-      if (!applier) return stays(release) ? toUpdate(release) : release;
+      if (!applier) return release;
       return {
         ...toUpdate(release),
         name: applier.path,

@@ -89,7 +89,7 @@ export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Pro
   const { report: computed, expanded } = await runEngine(input, { ...options, exclude }, io, (release, rendered) => {
     if (options.outputDir) renders.set(keyOf(release), [release, rendered]);
   });
-  const report = describeParents(computed, expanded, found.appliers);
+  const report = describeParents(computed, found.appliers);
   if (options.outputDir) await writeManifests(options.outputDir, [...renders.values()], found.appliers);
   for (const message of found.failures) report.notChecked.push({ cause: "Failure", message });
   report.notChecked.push(...listMissingClusters(roots, snapshots.changed, objects));

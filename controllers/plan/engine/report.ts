@@ -59,6 +59,8 @@ export class ReportBuilder {
     const removal = isPlaceholder(getSubjectRelease(subject)) ? "Update" : "Uninstall";
     const action = !subject.merged ? removal : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;
+    // A parent has a Release only while it has an error or objects of its own. Without one, it has no chart to compare.
+    const isStayingParent = subject.isEmptied || subject.isFilled;
     const set = labels?.[RELEASE_SET];
     const origin = readReportOrigin(getSubjectRelease(subject));
     const release: PlannedRelease = {
@@ -67,8 +69,8 @@ export class ReportBuilder {
       cluster: spec.cluster.name,
       ...set && { set },
       ...origin && { origin },
-      action,
-      ...charts.length > 0 && { charts },
+      action: isStayingParent ? "Update" : action,
+      ...charts.length > 0 && !isStayingParent && { charts },
       consequences,
       ...holds.length > 0 && { holds },
       ...renderRef && { renderRef },

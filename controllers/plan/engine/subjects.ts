@@ -82,9 +82,9 @@ export class SubjectSelector {
       readsChangedRepository(this.ctx.change, merged!);
     if (!isTouched) return undefined;
     const inputs = [base, merged, obstacle?.message, consequence?.message, ...subject.holds, ...lifted, ...edits];
-    const origin = merged ? undefined : base?.spec.convertedFrom;
-    const remaining = origin ? listRemaining(view, key) : [];
-    const isEmptied = remaining.some(({ spec }) => spec.convertedFrom?.parents?.includes(formatOrigin(origin!)));
+    const remaining = !merged && base?.spec.convertedFrom ? listSiblings(view, "merged", key) : [];
+    const isEmptied = hasChildren(base, remaining);
+    const isFilled = !base && merged?.spec.convertedFrom && hasChildren(merged, listSiblings(view, "base", key));
     const { keepsObjects, toolDeletion } = view.findEdit("Release", key) ?? {};
     const parentChange = live && merged?.spec.observeOnly && toolDeletion || undefined;
     let deletionPolicy: Release["spec"]["deletionPolicy"] | undefined;
@@ -92,9 +92,10 @@ export class SubjectSelector {
       if (base.spec.observeOnly && toolDeletion !== undefined) deletionPolicy = toolDeletion ? "Delete" : "Orphan";
       else if (keepsObjects || isKeptByTool(base, remaining)) deletionPolicy = "Orphan";
     }
-    return this.#subjects.get(key, [...inputs, deletionPolicy, isEmptied, parentChange], () => ({
+    return this.#subjects.get(key, [...inputs, deletionPolicy, isEmptied, isFilled, parentChange], () => ({
       ...subject,
       isEmptied,
+      isFilled,
       parentChange,
       ...base && deletionPolicy && { base: { ...base, spec: { ...base.spec, deletionPolicy } } },
       edits,
@@ -108,10 +109,16 @@ export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
 }
 
-/** Returns the Releases that the parent of a removed one has after the merge. */
-function listRemaining(view: PlanSides, removed: string): Release[] {
-  const parent = view.findEdit("Release", removed)?.owner;
-  return [...view.objects<Release>("merged", "Release")].flatMap(([key, release]) =>
+/** Whether the application of a converted Release applies that of one of the others. */
+function hasChildren(release: Release | undefined, others: readonly Release[]): boolean {
+  const origin = release?.spec.convertedFrom;
+  return origin !== undefined && others.some(({ spec }) => spec.convertedFrom?.parents?.includes(formatOrigin(origin)));
+}
+
+/** Returns the Releases that the parent of an edited one has on one side of the change. */
+function listSiblings(view: PlanSides, side: "base" | "merged", edited: string): Release[] {
+  const parent = view.findEdit("Release", edited)?.owner;
+  return [...view.objects<Release>(side, "Release")].flatMap(([key, release]) =>
     (view.findEdit("Release", key)?.owner ?? getOwner(release)?.release) === parent ? release : []
   );
 }

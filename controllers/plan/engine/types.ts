@@ -83,6 +83,8 @@ export interface Subject extends Record<PlanSide, Release | undefined> {
   consequence?: Consequence | undefined;
   /** See `ReleaseChange.isEmptied`. */
   isEmptied?: boolean | undefined;
+  /** Set if the Release is new, but its application was already a parent without objects of its own. */
+  isFilled?: boolean | undefined;
   /** See `ReleaseChange.parentChange`. */
   parentChange?: string | undefined;
   /** Why it must not be rendered. */

@@ -319,3 +319,13 @@ testFollowing(
     assert.doesNotMatch(formatPlanText(await root.fleet.plan({ "cart/bad.yaml": map("bad", "v2") })), note);
   },
 );
+
+testFollowing("a parent that loses its last own object or gains one is updated", FLUX_REPOSITORY, async (root) => {
+  const listActions = async (files: Record<string, string | undefined>): Promise<string[]> =>
+    (await root.fleet.plan(files)).releases.flatMap(({ origin, action }) =>
+      origin?.object ? `${action} ${origin.title}` : []
+    );
+  assert.deepEqual(await listActions({ "cart/settings.yaml": undefined }), ["Update Kustomization flux-system/cart"]);
+  const added = { "pay/more.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: more, namespace: default}}" };
+  assert.deepEqual(await listActions(added), ["Update Kustomization flux-system/pay"]);
+});
