@@ -42,6 +42,7 @@ export interface SimClusterOptions {
   clock: Clock;
   logger: Logger;
   delays: Delays;
+  kubeVersion?: string | undefined;
   /** Whether workloads get ReplicaSets, Pods and claims. */
   children: boolean;
   nodes: number;
@@ -162,13 +163,15 @@ export class SimCluster implements ApiHandler {
     const { file, clock, logger, delays, children, nodes, token = "simulated" } = this.#options;
     const storage = this.#options.storage ??
       (file ? new SqliteStorage(file, { clock }) : new MemoryStorage({ history: { count: 500 }, clock }));
+    const gitVersion = this.#options.kubeVersion ?? "v1.36.3";
+    const [major = "", minor = ""] = gitVersion.match(/\d+/g) ?? [];
     const handler = createApiHandler({
       storage,
       kinds: builtinKinds(),
       clock,
       logger,
       serveCrds: true,
-      version: { major: "1", minor: "36", gitVersion: "v1.36.3" },
+      version: { major, minor, gitVersion },
     });
     const store = createSimStore(handler, storage);
     await seedCluster(store, nodes, clock.now());

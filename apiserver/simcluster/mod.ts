@@ -35,6 +35,8 @@ interface SimClustersOptions {
   clock?: Clock;
   logger?: Logger;
   delays?: Partial<Delays>;
+  /** The version that the clusters report, such as `v1.38.0`. It does not change their APIs. */
+  kubeVersion?: string | undefined;
   /** The admin token, which is valid for `/control` and all clusters. @default a random token, stored in `dataDir` */
   token?: string;
   /** Whether workloads get ReplicaSets, Pods and claims. @default true */
@@ -109,6 +111,7 @@ export async function startSimClusters(options: SimClustersOptions): Promise<Sim
         clock,
         logger: logger.with({ cluster: name }),
         delays: { ...DEFAULT_DELAYS, ...options.delays },
+        kubeVersion: options.kubeVersion,
         children: options.children ?? true,
         nodes: options.nodes ?? 2,
         token: clusterToken,

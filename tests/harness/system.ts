@@ -23,6 +23,8 @@ export interface SystemOptions {
   /** @default ["c1"] */
   clusters?: string[];
   delays?: Partial<Delays>;
+  /** The version that the clusters report. */
+  kubeVersion?: string | undefined;
   flags?: Partial<RunFlags>;
   /** The entries of the file of `--namespace-limits`. */
   namespaceLimits?: object[];
@@ -65,6 +67,7 @@ export async function startSystem(options: SystemOptions = {}): Promise<System> 
     sim = await startSimClusters({
       names: options.clusters ?? ["c1"],
       delays: { ...SHORT_DELAYS, ...options.delays },
+      kubeVersion: options.kubeVersion,
       logger,
     });
     const limitsFile = join(dir, "namespace-limits.yaml");

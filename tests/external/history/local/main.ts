@@ -25,6 +25,7 @@ const command = createCommand(
   .option("--commits <N>", "number of commits", integerAtLeast(1), 50)
   .option("--path <PATHSPEC...>", "files whose commits count", ["."])
   .option("--only <COMMIT...>", "commits to compare instead, oldest first")
+  .option("--kube-version <VERSION>", "version that charts see, such as v1.38.0 (default: that of a simulated cluster)")
   .option("--bundle <FILE>", "convoy.js or lib/mod.js of an earlier build (default: build it)")
   .parse(Deno.args, { from: "user" });
 const options = command.opts();
@@ -50,7 +51,7 @@ const merged = new Checkout(clone, join(dir, "merged"));
 const planned = new Checkout(clone, join(dir, "planned"));
 planned.git("remote", "set-url", "origin", options.url);
 base.switchTo(`${commits[0]}^`);
-const server = stack.use(await Server.start(base, listEntries(base).map(describeRoot)));
+const server = stack.use(await Server.start(base, listEntries(base).map(describeRoot), options.kubeVersion));
 const kubeVersion = await server.readKubeVersion();
 const finder = new ApplicationFinder(options.url, kubeVersion);
 const totals = {

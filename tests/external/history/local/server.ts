@@ -32,8 +32,9 @@ export class Server implements AsyncDisposable {
   private constructor(private readonly system: System, private readonly roots: readonly ConvertSettings[]) {}
 
   /** @param checkout has the objects of all commits */
-  static async start(checkout: Checkout, roots: readonly ConvertSettings[]): Promise<Server> {
-    const system = await startSystem({ clusters: roots.map(({ cluster }) => cluster.name), flags: { role: ROLES } });
+  static async start(checkout: Checkout, roots: readonly ConvertSettings[], kubeVersion?: string): Promise<Server> {
+    const clusters = roots.map(({ cluster }) => cluster.name);
+    const system = await startSystem({ clusters, kubeVersion, flags: { role: ROLES } });
     writeFileSync(join(system.repository.folder, ".git/objects/info/alternates"), `${checkout.folder}/.git/objects`);
     for (const { resource, object } of buildAccess(NS)) await system.apply(resource, object);
     return new Server(system, roots);
