@@ -16,6 +16,7 @@ import { type Page, startBrowser } from "../../../tests/support/ui/browser.ts";
 import { adminKubeconfig } from "../../../tests/support/ui/pages.ts";
 import { readRss, wait } from "../convoy_process.ts";
 import { createRow, reportRows, type Row } from "../rows.ts";
+import { benchDiff } from "./diff.ts";
 import { type LiveSystem, LOG_LINES_PER_SECOND, startLiveSystem } from "./live.ts";
 import { LARGE_RELEASE, seed } from "./seed.ts";
 import { withTempDir } from "../../build/run.ts";
@@ -25,7 +26,7 @@ const flags = createCommand("bench:ui", "Benchmark the web UI in Chromium.")
   .option("--releases <n>", "number of Releases, ten on each cluster", integerAtLeast(10), 10_000)
   .option("--objects <n>", "number of objects in one Release", integerAtLeast(1), 5_000)
   .option("--log-seconds <n>", "seconds for which the log is measured", integerAtLeast(6), 30)
-  .addOption(new Option("--only <part>", "run one part").choices(["fleet", "live"]))
+  .addOption(new Option("--only <part>", "run one part").choices(["fleet", "live", "diff"]))
   .option("--check", "exit with 1 if a goal is missed", false)
   .addOption(new Option("-o, --output <format>", "output format").choices(["table", "json"]).default("table"))
   .parse(Deno.args, { from: "user" })
@@ -194,6 +195,7 @@ async function benchStored(dir: string): Promise<Row[]> {
 }
 
 reportRows([
-  ...flags.only === "live" ? [] : await withTempDir(benchStored),
-  ...flags.only === "fleet" ? [] : await withTempDir(benchLive),
+  ...flags.only && flags.only !== "fleet" ? [] : await withTempDir(benchStored),
+  ...flags.only && flags.only !== "live" ? [] : await withTempDir(benchLive),
+  ...flags.only && flags.only !== "diff" ? [] : await withTempDir(benchDiff),
 ], flags);

@@ -45,7 +45,7 @@ export interface SummarySection {
   entries: SummaryEntry[];
 }
 
-interface Scoped {
+export interface Scoped {
   /** Such as `web on prod`. Empty for the whole plan. */
   scope: string;
   /** All objects in the scope. */
@@ -119,12 +119,7 @@ interface Finding extends Pick<SummaryEntry, "object" | "message"> {
 }
 
 export function summarizePlan(report: PlanReport, { isFull = false }: SummaryOptions = {}): PlanSummary {
-  const withNamespace = new Set(listSubjects(report).map(({ namespace }) => namespace)).size > 1;
-  const describe = (members: Member[]): Scoped => ({
-    scope: describeScope(members, withNamespace),
-    subjects: members,
-    releases: members.flatMap(({ release }) => release ?? []),
-  });
+  const describe = createScoper(report);
   // An approval has no option that unfolds its report.
   const folds = !isFull && !report.comparedWith;
   const merged = mergeSimilar(mergeEqual(listFindings(report, folds)));
@@ -144,7 +139,7 @@ export function summarizePlan(report: PlanReport, { isFull = false }: SummaryOpt
     { releases, title, objects, text, labels, folded, truncated },
   ) => ({
     ...describe(releases.map(toMember)),
-    ...title && { scope: `${title} (${describeScope(releases.map(toMember), withNamespace)})` },
+    ...title && { scope: `${title} (${describe(releases.map(toMember)).scope})` },
     counts: countChanges(objects),
     objects,
     text,
@@ -173,6 +168,16 @@ export function summarizePlan(report: PlanReport, { isFull = false }: SummaryOpt
     isFolded: listed.length < merged.length || diffs.length < shown.length || diffs.some(({ isFolded }) => isFolded) ||
       (folds && report.releases.some(({ consequences }) => consequences.some(({ isExisting }) => isExisting))),
   };
+}
+
+/** Returns a function that names some members of a report. */
+export function createScoper(report: PlanReport): (members: Member[]) => Scoped {
+  const withNamespace = new Set(listSubjects(report).map(({ namespace }) => namespace)).size > 1;
+  return (members) => ({
+    scope: describeScope(members, withNamespace),
+    subjects: members,
+    releases: members.flatMap(({ release }) => release ?? []),
+  });
 }
 
 function describeRoots({ roots = [] }: PlanReport): string | undefined {
@@ -233,7 +238,7 @@ function selectText(diff: PlanDiff, releases: PlannedRelease[], isFull: boolean)
   };
 }
 
-function describeTruncation({ comparedWith }: PlanReport, diff: PlanDiff, shown: string): string {
+export function describeTruncation({ comparedWith }: PlanReport, diff: PlanDiff, shown: string): string {
   const cause = shown
     ? `The diff is truncated at its limit of ${MAX_BRIEF_LENGTH / 1024} KiB`
     : `The diff is omitted: all diffs together exceed ${MAX_DIFFS_LENGTH / 2 ** 20} MiB, ` +
@@ -247,7 +252,7 @@ export function groupByScope(entries: readonly SummaryEntry[]): SummaryEntry[][]
   return [...Map.groupBy(entries, ({ subjects }) => subjects.map(formatSubject).join()).values()];
 }
 
-function toMember(release: PlannedRelease): Member {
+export function toMember(release: PlannedRelease): Member {
   return { kind: "Release", namespace: release.namespace, name: release.name, release, origin: release.origin };
 }
 

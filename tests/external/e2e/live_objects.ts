@@ -140,7 +140,9 @@ async function checkTwoClicks(page: Page, owner: "admin" | "shop"): Promise<void
   await checkAccessibility(page, `real-${owner}-log`);
 
   await clickTwice("settings", /^View diff/);
-  await page.getByRole("region", { name: "Object details" }).getByRole("row", { name: "/data/timeout 30s 900s" })
+  await page.getByRole("region", { name: "Object details" }).getByRole("table").filter({
+    hasText: "/data/timeout- 30s+ 900s",
+  })
     .waitFor();
 
   if (owner === "shop") {

@@ -140,7 +140,7 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
   });
 
   await step("a drifted object has its values and both manifests, at an address of its own", async () => {
-    const change = page.getByRole("row", { name: "/data/currency EUR USD" });
+    const change = page.getByRole("table").filter({ hasText: /\/data\/currency- EUR\+ USD/ });
     await change.waitFor();
     await openView("Desired");
     await panel.getByText("currency: EUR").waitFor();
@@ -148,7 +148,7 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
     await page.reload();
     await panel.getByText("currency: USD").waitFor();
     await openTab(page, "Diff");
-    await page.getByRole("region", { name: "ConfigMap/apps/settings" }).locator(change).waitFor();
+    await page.getByRole("group", { name: "ConfigMap apps/settings" }).locator(change).waitFor();
     await openTab(page, "Overview");
     await page.getByRole("link", { name: "View diff of ConfigMap apps/settings" }).click();
     await panel.locator(change).waitFor();

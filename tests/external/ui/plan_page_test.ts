@@ -15,7 +15,8 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 const COMMITS = { baseCommit: "a1".repeat(20), headCommit: "b2".repeat(20) };
 const EMPTY: PlanReport = { ...COMMITS, examined: 1200, releases: [], diffs: [], notChecked: [] };
 const WEB = { group: "apps", kind: "Deployment", namespace, name: "web" };
-const PATCH = "--- Deployment shop/web\n+++ Deployment shop/web\n@@ -7,2 +7,2 @@\n name: web\n-image: web:1\n";
+const PATCH =
+  "--- Deployment.apps/shop/web\n+++ Deployment.apps/shop/web\n@@ -7,2 +7,2 @@\n name: web\n-image: web:1\n";
 const STATUS = { subresource: "status" };
 
 function buildLargeReport(): PlanReport {
@@ -91,10 +92,19 @@ Deno.test("a plan is started from its repository, shows 1,000 clusters with cons
     await finish(admin, plan, buildLargeReport());
     await see(page, /^Failing: 1 rejection/);
     const headings = await page.getByRole("heading", { level: 2 }).allTextContents();
-    assert.match(headings.slice(1).join(), /Rejected,Not checked,Images,.*deleted,Pods that restart,Diffs$/);
-    for (const text of [MARKUP, "+ image: web:2", "limit of 256 KiB", "295 left"]) await see(page, text);
+    assert.match(
+      headings.slice(1).join(),
+      /Rejected,Objects that are deleted,Not checked,Images,Pods that restart,Objects$/,
+    );
+    for (const text of [MARKUP, "limit of 256 KiB", "1 rejected", "1 deleted", "999 changed"]) await see(page, text);
     assert.equal(await page.getByText("No differences").count(), 0);
     assert.ok(await page.locator("main *").count() < 500);
+    await page.getByRole("button", { name: /^Rejected Deployment shop\/web web on c3/ }).click();
+    await see(page, "+ image: web:2");
+    await page.getByRole("button", { name: /web on c701/ }).click();
+    await see(page, "This diff is not shown in full");
+    await page.getByLabel("Search the diff").fill("c500");
+    await see(page, "700 of 1,001 objects");
     await checkBothSizes(page, "plan");
     await page.getByRole("region", { name: "Not checked" }).getByRole("link", { name: "db-c9" }).waitFor();
     const restarts = page.getByRole("region", { name: "Pods that restart" });

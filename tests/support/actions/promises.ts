@@ -240,7 +240,7 @@ class Application {
     assert.equal(await this.#read(`${name}-static`, "owner"), "git");
     // A preview shows the diff unless the action leaves the pending revision where it is.
     if (action.to !== (action.from ?? "2") && (action.to === "1" || !cause)) {
-      assert.match(promise, new RegExp(`^\\s*\\+ .*version: .?${action.to}`, "m"));
+      assert.match(promise, new RegExp(`(^\\s*|\\t)\\+ .*version: .?${action.to}`, "m"));
     }
   }
 

@@ -9,6 +9,7 @@ import { apiPath, RELEASES } from "../../api/resources.ts";
 import { Loading } from "../../components/mod.ts";
 import { Banner } from "../common/layout.tsx";
 import { Report } from "../common/report.tsx";
+import { locateVersions } from "../common/version.tsx";
 
 export function SyncReview({ release, onLoaded }: { release: Release; onLoaded(): void }): JSX.Element {
   const { metadata: { namespace, name }, status } = release;
@@ -17,7 +18,7 @@ export function SyncReview({ release, onLoaded }: { release: Release; onLoaded()
   const { data, error } = useGet<{ review: ReleaseReview }>(`${apiPath(RELEASES, namespace, name, "diff")}?${query}`);
   const report = useMemo(() => data && reportSync(release, data.review), [data]);
   useEffect(() => void ((data || error) && onLoaded()));
-  if (report) return <Report report={report} />;
+  if (report) return <Report report={report} origin={locateVersions(release)} />;
   if (!error) return <Loading />;
   return <Banner tone="warn">The changes cannot be shown: {error.message}</Banner>;
 }

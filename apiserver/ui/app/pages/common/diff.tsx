@@ -2,11 +2,13 @@
 import { parsePatch, type StructuredPatch } from "diff";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { formatObjectRef } from "../../../../../shared/base/format/mod.ts";
 import { request, toApiError } from "../../api/client.ts";
 import type { Loaded } from "../../api/hooks.ts";
 import { apiPath, RELEASES } from "../../api/resources.ts";
 import { Empty } from "../../components/mod.ts";
-import { formatCount } from "./format.ts";
+import { useDiffChoices } from "./diff_hooks.ts";
+import { type DiffItem, DiffList } from "./diff_list.tsx";
 import { Banner, type ObjectKey } from "./layout.tsx";
 
 export interface DiffRequest extends ObjectKey {
@@ -17,7 +19,7 @@ export interface DiffRequest extends ObjectKey {
 }
 
 export interface Diff {
-  objects: StructuredPatch[];
+  objects: DiffItem[];
   valuesHidden: boolean;
   /** The hooks that the rollout runs, and the changes that it does not apply as shown. */
   remarks: string[];
@@ -25,8 +27,6 @@ export interface Diff {
   caveat: string | undefined;
 }
 
-const OBJECTS_PER_PAGE = 25;
-const LINES_PER_PAGE = 300;
 const NO_FILE = "/dev/null";
 
 /** The server masks Secret data, so it never reaches the browser. The text format keeps 64-bit integers exact. */
@@ -56,7 +56,7 @@ export function useDiff(diff: DiffRequest | undefined): Loaded<Diff> {
 export function parseDiff(text: string): Diff {
   const lines = text.split("\n");
   const objects = parsePatch(lines.filter((line) => !line.startsWith("#")).join("\n"))
-    .filter((patch) => patch.oldFileName);
+    .filter((patch) => patch.oldFileName).map(toItem);
   // A comment before the first object announces hidden values. The remarks follow the last one.
   const valuesHidden = objects.length > 0 && text.startsWith("#");
   const remarks = lines.slice(valuesHidden ? 1 : 0).flatMap((line) => line.startsWith("#") ? line.slice(2) : []);
@@ -64,74 +64,38 @@ export function parseDiff(text: string): Diff {
   return { objects, valuesHidden, remarks: remarks.filter((remark) => remark !== caveat), caveat };
 }
 
-function changeOf({ oldFileName, newFileName }: StructuredPatch): "Added" | "Removed" | "Changed" {
-  return oldFileName === NO_FILE ? "Added" : newFileName === NO_FILE ? "Removed" : "Changed";
+function toItem({ oldFileName, newFileName, hunks }: StructuredPatch): DiffItem {
+  const change = oldFileName === NO_FILE ? "Added" : newFileName === NO_FILE ? "Removed" : "Changed";
+  // The name of a file is KIND.GROUP/NAMESPACE/NAME, without the parts that are empty.
+  const [type = "", ...path] = (change === "Added" ? newFileName : oldFileName)!.split("/");
+  const [kind = "", ...group] = type.split(".");
+  return {
+    title: formatObjectRef({ kind, group: group.join("."), namespace: "", name: path.join("/") }),
+    change,
+    hunks,
+  };
 }
 
-export function DiffView({ diff }: { diff: Diff }): JSX.Element {
+export function HiddenValues(): JSX.Element {
+  return <Banner tone="unknown">Values are hidden where they may come from a Secret or an encrypted file.</Banner>;
+}
+
+/** @param isPage whether the diff is the page's subject, so that the URL keeps its view */
+export function DiffView({ diff, isPage = false }: { diff: Diff; isPage?: boolean }): JSX.Element {
+  const { objects, valuesHidden, remarks, caveat } = diff;
+  const choices = useDiffChoices(isPage);
   return (
     <>
-      {diff.caveat && <Banner tone="warn">{diff.caveat}.</Banner>}
-      <Changes diff={diff} />
-    </>
-  );
-}
-
-function Changes({ diff: { objects, valuesHidden, remarks } }: { diff: Diff }): JSX.Element {
-  const [limit, setLimit] = useState(OBJECTS_PER_PAGE);
-  if (objects.length === 0) {
-    return <Empty icon="ok" title="No differences">Both Renders contain the same objects.</Empty>;
-  }
-  const groups = Object.groupBy(objects, changeOf);
-  // Removals come first, because they can destroy data.
-  const sorted = [...groups.Removed ?? [], ...groups.Changed ?? [], ...groups.Added ?? []];
-  return (
-    <div class="stack">
-      <p>
-        <strong>{formatCount(objects.length, "object")}:</strong>{" "}
-        {`${groups.Removed?.length ?? 0} removed, ${groups.Changed?.length ?? 0} changed, ${
-          groups.Added?.length ?? 0
-        } added`}
-      </p>
-      {valuesHidden && (
-        <Banner tone="unknown">
-          Values are hidden where they may come from a Secret or an encrypted file.
-        </Banner>
-      )}
-      {remarks.length > 0 && (
+      {caveat && <Banner tone="warn">{caveat}.</Banner>}
+      {valuesHidden && <HiddenValues />}
+      {objects.length > 0 && remarks.length > 0 && (
         <ul class="affected mono" aria-label="Hooks and notes">
           {remarks.map((remark, i) => <li key={i}>{remark}</li>)}
         </ul>
       )}
-      {sorted.slice(0, limit).map((patch, i) => <ObjectDiff key={i} patch={patch} />)}
-      {limit < objects.length && (
-        <button type="button" onClick={() => setLimit(limit * 2)}>
-          Show more objects ({objects.length - limit} left)
-        </button>
-      )}
-    </div>
-  );
-}
-
-function ObjectDiff({ patch }: { patch: StructuredPatch }): JSX.Element {
-  const [limit, setLimit] = useState(LINES_PER_PAGE);
-  const change = changeOf(patch);
-  const lines = patch.hunks.flatMap((hunk) => [...hunk.newStart > 1 ? ["@ ⋯"] : [], ...hunk.lines]);
-  const classes: Partial<Record<string, string>> = { "+": "added", "-": "removed", "@": "gap" };
-  return (
-    <details class="diff" open>
-      <summary>
-        <code>{change === "Added" ? patch.newFileName : patch.oldFileName}</code>
-        <span class={`badge tone-${{ Added: "ok", Removed: "bad", Changed: "progress" }[change]}`}>{change}</span>
-      </summary>
-      <pre>
-        {lines.slice(0, limit).map((line, i) => (
-          <span key={i} class={classes[line[0]!]}>{`${line[0] === "@" ? " " : line[0]} ${line.slice(1)}\n`}</span>
-        ))}
-      </pre>
-      {limit < lines.length && (
-        <button type="button" onClick={() => setLimit(limit * 4)}>Show more lines ({lines.length - limit} left)</button>
-      )}
-    </details>
+      {objects.length > 0
+        ? <DiffList items={objects} choices={choices} />
+        : <Empty icon="ok" title="No differences">Both versions have the same manifests.</Empty>}
+    </>
   );
 }

@@ -1,22 +1,23 @@
 /** Shows the verdict, the consequences and the diffs of a plan or of an approval. @module */
-import type { ComponentChildren, JSX } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import type { JSX } from "preact";
+import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import {
   groupByScope,
   type PlanOutcome,
   type PlanReport,
+  type PlanSummary,
   type SectionType,
   summarizePlan,
-  type SummaryDiff,
   type SummaryEntry,
   type SummarySection,
 } from "../../../../../shared/api/plan/mod.ts";
 import { Icon, type IconName, type Tone } from "../../components/mod.ts";
-import { type Diff, DiffView, parseDiff } from "./diff.tsx";
-import { formatObject } from "./format.ts";
-import { Banner } from "./layout.tsx";
-import { CLUSTERS, GIT_REPOSITORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
-import { objectHref } from "../../router.ts";
+import { useDiffChoices } from "./diff_hooks.ts";
+import { countObjects } from "./diff_list.tsx";
+import { formatCount } from "./format.ts";
+import { Paged, SubjectLinks } from "./report_links.tsx";
+import { ObjectList, readReportObjects } from "./report_objects.tsx";
+import { Version, type VersionProps } from "./version.tsx";
 
 /** A plan with changes or notes needs a review, so it has no check mark. */
 export const OUTCOME_STYLES: Record<PlanOutcome, { tone: Tone; icon: IconName }> = {
@@ -55,10 +56,34 @@ const STYLES: Record<SectionType, [Tone, IconName]> = {
   Limitation: ["warn", "unknown"],
 };
 
-export function Report({ report }: { report: PlanReport }): JSX.Element {
-  const [isFull, setFull] = useState(false);
-  const summary = useMemo(() => summarizePlan(report, { isFull }), [report, isFull]);
-  const { outcome, headline, commits, caveat, sections, diffs } = summary;
+/** A reviewer must not miss these, so they come first and are never shortened. */
+const URGENT: SectionType[] = ["Reject", "Uninstall", "Delete", "Recreate"];
+const MAX_IMAGES = 100;
+
+interface ReportProps {
+  report: PlanReport;
+  /** Where its commits are. */
+  origin: Pick<VersionProps, "namespace" | "repository">;
+  /** Whether the report is the page's subject, so that the URL keeps its view. */
+  isPage?: boolean;
+}
+
+export function Report({ report, origin, isPage = false }: ReportProps): JSX.Element {
+  const choices = useDiffChoices(isPage);
+  const [{ full, search, change }, choose] = choices;
+  const { outcome, headline, commits, caveat, sections, isShortened } = useMemo(() => summarize(report, !!full), [
+    report,
+    full,
+  ]);
+  const objects = useMemo(() => readReportObjects(report, !!full), [report, full]);
+  const consequences = useMemo(() => sections.map((one) => <Consequences key={one.type} section={one} />), [sections]);
+  const heading = useRef<HTMLHeadingElement>(null);
+  function goToObjects(): void {
+    heading.current!.focus();
+    heading.current!.scrollIntoView();
+  }
+  // A link to a search or a filter is a link to the objects.
+  useLayoutEffect(() => void ((search || change) && heading.current?.scrollIntoView()), []);
   return (
     <>
       <section class={`card verdict tone-${OUTCOME_STYLES[outcome].tone}`} aria-label="Verdict">
@@ -66,39 +91,49 @@ export function Report({ report }: { report: PlanReport }): JSX.Element {
         <div>
           <h2>{headline}</h2>
           <p class="muted">{caveat ?? EXPLANATIONS[outcome]}</p>
-          {commits.map(({ revision, subject, author }) => (
-            <p key={revision} class="message">
-              <code>{revision}</code> <bdi>{subject}</bdi> {author && (
-                <span class="muted">
-                  by <bdi>{author}</bdi>
-                </span>
-              )}
+          {commits.map((commit) => (
+            <p key={commit.revision} class="message">
+              <Version {...origin} {...commit} />
             </p>
           ))}
         </div>
+        {objects.items.length > 0 && sections.length > 0 && (
+          <button type="button" onClick={goToObjects}>
+            Go to {formatCount(countObjects(objects.items), "object")}
+          </button>
+        )}
       </section>
-      {sections.length > 0 && (
-        <div class="card consequences">
-          {sections.map((section) => <Consequences key={section.type} section={section} />)}
-        </div>
-      )}
-      {diffs.length > 0 && <h2>Diffs</h2>}
-      {(isFull || summary.isFolded || report.diffs.some(({ brief, text }) => brief && text)) && (
-        <label class="check">
-          <input type="checkbox" checked={isFull} onChange={() => setFull(!isFull)} />
-          Show the diffs in full
-        </label>
-      )}
-      <Paged items={diffs} size={5} label="diffs">
-        {(shown) => shown.map((group, i) => <DiffGroup key={i} group={group} />)}
-      </Paged>
+      {sections.length > 0 && <div class="card consequences">{consequences}</div>}
+      <div class="split report-heading">
+        {objects.items.length > 0 && <h2 ref={heading} tabIndex={-1}>Objects</h2>}
+        {(full || isShortened) && (
+          <label class="check">
+            <input type="checkbox" checked={!!full} onChange={() => choose({ full: full ? "" : "true" })} />
+            Show all details
+          </label>
+        )}
+      </div>
+      {objects.items.length > 0 && <ObjectList objects={objects} choices={choices} />}
     </>
   );
+}
+
+/** Names every object that is rejected or destroyed, and every image, even where the short summary only counts them. */
+function summarize(report: PlanReport, isFull: boolean): PlanSummary & { isShortened: boolean } {
+  const complete = summarizePlan(report, { isFull: true });
+  const find = (type: SectionType): SummarySection[] => complete.sections.filter((section) => section.type === type);
+  const others = (isFull ? complete : summarizePlan(report)).sections.filter(({ type }) => !URGENT.includes(type));
+  const sections = [...URGENT.flatMap(find), ...others.flatMap((one) => one.type === "Image" ? find("Image") : one)];
+  const listTexts = (all: SummarySection[]): string =>
+    all.flatMap(({ entries }) => entries.map(({ object, message }) => `${object} ${message}`)).sort().join();
+  const hasLabels = report.diffs.some(({ brief, truncated }) => brief?.labels && !brief.truncated && !truncated);
+  return { ...complete, sections, isShortened: hasLabels || listTexts(sections) !== listTexts(complete.sections) };
 }
 
 function Consequences({ section: { type, title, entries } }: { section: SummarySection }): JSX.Element {
   const [tone, icon] = STYLES[type];
   const groups = useMemo(() => groupByScope(entries), [entries]);
+  const size = URGENT.includes(type) ? Infinity : type === "Image" ? MAX_IMAGES : 5;
   return (
     <section class={`tone-${tone}`} aria-label={title}>
       <h2>
@@ -106,8 +141,8 @@ function Consequences({ section: { type, title, entries } }: { section: SummaryS
         {title}
       </h2>
       <div class="stack">
-        <Paged items={groups} size={8} label="entries">
-          {(shown) => shown.map((group, i) => <Entries key={i} entries={group} />)}
+        <Paged items={groups} size={size} label="entries">
+          {(shown) => shown.map((group, i) => <Entries key={i} entries={group} size={size} />)}
         </Paged>
       </div>
     </section>
@@ -115,7 +150,7 @@ function Consequences({ section: { type, title, entries } }: { section: SummaryS
 }
 
 /** Shows entries that concern the same Releases. */
-function Entries({ entries }: { entries: SummaryEntry[] }): JSX.Element {
+function Entries({ entries, size }: { entries: SummaryEntry[]; size: number }): JSX.Element {
   const { scope, subjects, releases } = entries[0]!;
   return (
     <div class="plan-entries">
@@ -124,105 +159,15 @@ function Entries({ entries }: { entries: SummaryEntry[] }): JSX.Element {
         <SubjectLinks subjects={subjects} releases={releases} />
       </div>
       <div>
-        <Paged items={entries} size={10} label="objects">
+        <Paged items={entries} size={size} label="objects">
           {(shown) =>
             shown.map(({ object, message }, i) => (
               <p key={i} class="message">
-                {object && <code>{object}</code>}
-                <span class={object && "muted"}>{message}</span>
+                {object && <code>{object}</code>} <span class={object && "muted"}>{message}</span>
               </p>
             ))}
         </Paged>
       </div>
     </div>
-  );
-}
-
-/** Shows the diff that some Releases share. If its text omits anything, all changed objects are listed as well. */
-function DiffGroup({ group }: { group: SummaryDiff }): JSX.Element {
-  const { scope, subjects, releases, counts, objects, text, labels, truncation } = group;
-  const parsed = useMemo(() => parseCompleteObjects(text), [text]);
-  return (
-    <div class="card section" role="group" aria-label={`Diff of ${scope}`}>
-      <div class="split">
-        <h3 class="message">{scope}</h3>
-        <SubjectLinks subjects={subjects} releases={releases} />
-      </div>
-      {labels && <p class="message muted">{labels}.</p>}
-      {!text && !labels && !truncation && <p class="muted">The manifests stay the same ({counts}).</p>}
-      {(truncation || !parsed?.isComplete) && (
-        <>
-          <Banner tone="warn">
-            {truncation ?? "This diff is not shown in full"}. These objects change ({counts}):
-          </Banner>
-          <Paged items={objects} size={20} label="objects">
-            {(shown) => (
-              <ul class="affected mono">
-                {shown.map((object, i) => <li key={i}>{object.change}: {formatObject(object)}</li>)}
-              </ul>
-            )}
-          </Paged>
-        </>
-      )}
-      {!!parsed?.objects.length && <DiffView diff={parsed} />}
-    </div>
-  );
-}
-
-/** A truncated text can end inside a hunk, which the parser rejects. */
-function parseCompleteObjects(text: string): Diff & { isComplete: boolean } | undefined {
-  for (const end of [text.length, text.lastIndexOf("\n--- ") + 1]) {
-    try {
-      return { ...parseDiff(text.slice(0, end)), isComplete: end === text.length };
-    } catch {
-      continue;
-    }
-  }
-  return undefined;
-}
-
-const LINKED = [RELEASES, RELEASE_SETS, CLUSTERS, GIT_REPOSITORIES];
-
-/** Links to the Releases or other objects of an entry or a diff. A Release that the change creates has no page yet. */
-export function SubjectLinks({ subjects, releases }: Pick<SummaryEntry, "subjects" | "releases">): JSX.Element {
-  const added = new Set(releases.filter(({ action }) => action === "Install").map(formatObject));
-  function showSubject(subject: SummaryEntry["subjects"][number], key: number): JSX.Element {
-    const { kind, namespace, name, origin } = subject;
-    const label = origin ? `${origin.title} on ${origin.cluster}` : name;
-    const resource = LINKED.find((linked) => linked.kind === kind);
-    if (added.has(formatObject({ namespace, name }))) return <span key={key} class="muted">{label} (new)</span>;
-    if (!resource) return <span key={key} class="muted">{name}</span>;
-    return <a key={key} href={objectHref(resource, namespace, name)} title={formatObject(subject)}>{label}</a>;
-  }
-  return (
-    <div class="subject-links small">
-      <Paged items={subjects} size={4} label={subjects[0]?.kind === RELEASES.kind ? "Releases" : "objects"}>
-        {(shown) => shown.map(showSubject)}
-      </Paged>
-    </div>
-  );
-}
-
-interface PagedProps<T> {
-  items: readonly T[];
-  /** The number of items that are shown at first. */
-  size: number;
-  /** The plural name of the items. */
-  label: string;
-  children(shown: T[]): ComponentChildren;
-}
-
-/** Renders the first items of a list, and a button that adds more. */
-export function Paged<T>({ items, size, label, children }: PagedProps<T>): JSX.Element {
-  const [limit, setLimit] = useState(size);
-  return (
-    <>
-      {children(items.slice(0, limit))}
-      {limit < items.length && (
-        <button type="button" class="link-button show-more" onClick={() => setLimit(limit * 5)}>
-          Show more {label} ({(items.length - limit).toLocaleString("en")} left)
-        </button>
-      )}
-    </>
   );
 }

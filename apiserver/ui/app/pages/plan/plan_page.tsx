@@ -6,12 +6,15 @@ import { listPullRequestPlans, type PlanReport } from "../../../../../shared/api
 import { useGet, useList, useObject } from "../../api/hooks.ts";
 import { apiPath, GIT_REPOSITORIES, PLANS } from "../../api/resources.ts";
 import { Await, Empty, PageHeader } from "../../components/mod.ts";
+import { ActionBar } from "../actions/action_bar.tsx";
 import { findCondition } from "../common/conditions.tsx";
 import { Banner, type ObjectKey, ObjectPage } from "../common/layout.tsx";
 import { ObjectLink } from "../common/links.tsx";
 import { Time } from "../../components/time.tsx";
-import { describePlannedChange, formatCommit, isPlanOutdated } from "./plan_state.tsx";
+import { describePlannedChange, isPlanOutdated } from "./plan_state.tsx";
+import { planAgainAction } from "./repository_plans.tsx";
 import { Report } from "../common/report.tsx";
+import { Version } from "../common/version.tsx";
 
 export function PlanPage({ namespace, name }: ObjectKey): JSX.Element {
   const plan = useObject<Plan>(PLANS, namespace, name);
@@ -52,20 +55,23 @@ function Details({ plan }: { plan: Plan }): JSX.Element {
   const repository = useObject<GitRepository>(GIT_REPOSITORIES, source.namespace, source.name).data;
   const [attempt, setAttempt] = useState(0);
   const report = useGet<PlanReport>(status?.result && apiPath(PLANS, namespace, name, "diff"), attempt);
+  // The server discards the local files of a finished plan.
+  const hasFiles = !!spec.files?.length;
+  const origin = { namespace, repository: source };
   const subtitle = (
-    <div class="origin message">
+    <div class="origin plan-origin message">
       <span>Plan {name} in {namespace}</span>
       <span>
         Repository <ObjectLink {...source} />
       </span>
       {status?.headCommit && (
         <span>
-          Commit <code>{formatCommit(status.headCommit)}</code>
+          Commit <Version {...origin} revision={status.headCommit} />
         </span>
       )}
       {status?.baseCommit && (
         <span>
-          Base <code>{formatCommit(status.baseCommit)}</code>
+          Base <Version {...origin} revision={status.baseCommit} />
         </span>
       )}
       <span>
@@ -77,17 +83,20 @@ function Details({ plan }: { plan: Plan }): JSX.Element {
     <>
       <PageHeader title={`Plan for ${describePlannedChange(plan)}`} subtitle={subtitle}>
         {report.error && <button type="button" onClick={() => setAttempt(attempt + 1)}>Try again</button>}
+        {status?.result && !hasFiles && <ActionBar actions={[planAgainAction(plan)]} />}
       </PageHeader>
       {isPlanOutdated(plan, repository) && (
         <Banner tone="stale">
           Outdated: the repository is no longer at the base commit of this plan, so a merge can have another effect.
+          {hasFiles && " It has local files, so plan it again from your working copy."}
         </Banner>
       )}
       {status?.result
-        ? <Await value={report}>{(data) => <Report report={data} />}</Await>
+        ? <Await value={report}>{(data) => <Report report={data} origin={origin} isPage />}</Await>
         : (
           <Empty icon="progress" title="The plan has not finished">
-            {findCondition(plan, "Succeeded")?.message ?? "It is waiting for the controller manager's plan role."}
+            {findCondition(plan, "Succeeded")?.message ?? "It starts as soon as a controller is free."}
+            <p>The result will appear here.</p>
           </Empty>
         )}
     </>

@@ -11,8 +11,8 @@ import { findCondition } from "../common/conditions.tsx";
 import { formatCount } from "../common/format.ts";
 import { Banner, type ObjectKey } from "../common/layout.tsx";
 import { PlanList } from "./plan_list.tsx";
-import { formatCommit, isPlanOutdated, PlanBadge } from "./plan_state.tsx";
-import type { Action } from "../actions/action_bar.tsx";
+import { describePlannedChange, formatCommit, isPlanOutdated, PlanBadge } from "./plan_state.tsx";
+import type { Action, Form } from "../actions/action_bar.tsx";
 
 const COLUMNS: Column<PullRequest>[] = [
   {
@@ -54,9 +54,16 @@ export function PullRequests({ repository }: { repository: GitRepository }): JSX
       {condition?.status === "False" && <Banner tone="warn">The list may be outdated: {condition.message}</Banner>}
       {plans.error && <Banner tone="warn">The plans cannot be shown: {plans.error.message}</Banner>}
       {listing?.skipped && (
-        <Banner tone="warn">spec.pullRequests.limit omits {formatCount(listing.skipped, "pull request")}.</Banner>
+        <Banner tone="warn">
+          The list omits{" "}
+          {formatCount(listing.skipped, "pull request")}. To plan more, raise the repository's limit of pull requests.
+        </Banner>
       )}
-      {!listing && <Empty icon="unknown" title="The pull requests have not been listed yet" />}
+      {!listing && (
+        <Empty icon="unknown" title="The pull requests have not been listed yet">
+          They appear after the next fetch.
+        </Empty>
+      )}
       {listing?.items.length === 0 && <Empty title="No open pull requests match">Forks are not listed.</Empty>}
       {!!listing?.items.length && (
         <Table
@@ -90,12 +97,34 @@ export function planAction({ namespace, name }: ObjectKey): Action {
         </div>
       ),
     }),
-    body: ({ ref = "" }) => ({
-      apiVersion: `${PLANS.group}/${PLANS.version}`,
-      kind: PLANS.kind,
-      metadata: { generateName: `${name.replaceAll(".", "-").slice(0, 50)}-` },
-      spec: { source: { name }, ref: ref.trim() },
+    ...createPlan(namespace, ({ ref = "" }) => ({ source: { name }, ref: ref.trim() })),
+  };
+}
+
+/** Creates a Plan for the same change, and opens its page. */
+export function planAgainAction(plan: Plan): Action {
+  const { metadata: { namespace = "", uid }, spec: { source, ref, exclude, pullRequest } } = plan;
+  return {
+    id: "plan",
+    label: "Plan again",
+    title: `Plan ${describePlannedChange(plan)} again`,
+    access: { verb: "create", resource: PLANS, namespace },
+    basis: uid,
+    preview: () => ({
+      summary: `Makes a new plan for ${formatCommit(ref)}, against the repository and the clusters as they are now. ` +
+        `A plan changes nothing.${pullRequest ? " The pull request keeps its own check and comment." : ""}`,
     }),
+    ...createPlan(namespace, () => ({ source, ref, ...exclude && { exclude } })),
+  };
+}
+
+function createPlan(namespace: string, getSpec: (form: Form) => Plan["spec"]): Pick<Action, "body" | "onResponse"> {
+  return {
+    body(form): unknown {
+      const spec = getSpec(form);
+      const metadata = { generateName: `${spec.source.name.replaceAll(".", "-").slice(0, 50)}-` };
+      return { apiVersion: `${PLANS.group}/${PLANS.version}`, kind: PLANS.kind, metadata, spec };
+    },
     onResponse: (created) => navigate(objectHref(PLANS, namespace, (created as Plan).metadata.name)),
   };
 }

@@ -22,7 +22,7 @@ export function ChartValues({ release }: { release: Release }): JSX.Element {
     <>
       <div class="form-row">
         <label>
-          Revision
+          Version
           <select value={selected?.renderRef} onChange={(event) => setQuery(event.currentTarget.value)}>
             {renders.toReversed().map((row) => (
               <option key={row.renderRef} value={row.renderRef}>{describeRender(release, row, true)}</option>

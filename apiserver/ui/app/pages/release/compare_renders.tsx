@@ -24,7 +24,11 @@ export function CompareRenders(
   const current = (observedSince ? next : activeRender(release.status)) ?? all[0];
   const from = fromQuery || (to === LIVE ? current?.renderRef : previous ?? current?.renderRef);
   const diff = useDiff(from && to && to !== LIVE ? { namespace, name, from, to } : undefined);
-  if (!from || !to) return <Empty title="Nothing to compare">The Release has no Render yet.</Empty>;
+  if (!from || !to) {
+    return (
+      <Empty title="Nothing to compare">The Release has no manifests yet. Its Overview says what it waits for.</Empty>
+    );
+  }
   const select = (label: string, value: string, onChange: (value: string) => void) => (
     <label>
       {label}
@@ -42,7 +46,7 @@ export function CompareRenders(
       <div class="form-row">{select("From", from, setFrom)}{select("To", to, setTo)}</div>
       {to === LIVE
         ? <ReleaseDifference release={release} from={from} entries={entries} />
-        : <Await value={diff}>{(data) => <DiffView diff={data} />}</Await>}
+        : <Await value={diff}>{(data) => <DiffView diff={data} isPage />}</Await>}
     </>
   );
 }

@@ -1,11 +1,17 @@
 /** Shows how live objects differ from their desired state. @module */
+import { structuredPatch } from "diff";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import type { LiveDifference, LiveKey, LiveObject } from "../../../../../shared/api/live/mod.ts";
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import type { JsonValue } from "../../../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../../../shared/base/yaml/mod.ts";
 import { Empty, Loading } from "../../components/mod.ts";
+import { useDiffChoices, useIsWide } from "../common/diff_hooks.ts";
+import { DiffLines, LayoutSwitch } from "../common/diff_lines.tsx";
+import { type DiffItem, DiffList } from "../common/diff_list.tsx";
+import { countLines, type Hunk } from "../common/diff_rows.ts";
+import { Paged } from "../common/report_links.tsx";
 import { formatCount, formatObject } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
 import { Time } from "../../components/time.tsx";
@@ -21,7 +27,9 @@ interface LiveDiff {
   valuesHidden?: true;
 }
 
-const OBJECTS_PER_PAGE = 25;
+const SIDES = ["Desired", "Live"] as const;
+const PATCH_OPTIONS = { context: 3, maxEditLength: 500 };
+const REMARKS_PER_PAGE = 25;
 
 /** Returns the result of the last drift check, which has paths but no values. */
 export function recordedDifference(entry: InventoryEntry): LiveDifference | undefined {
@@ -43,39 +51,43 @@ export function ChangedBy({ entry }: { entry: InventoryEntry }): JSX.Element {
   );
 }
 
-export function FieldChanges(
-  { difference: { change, fields = [], message } }: { difference: LiveDifference },
-): JSX.Element {
-  if (change === "Removed") return <Banner tone="warn">The object is missing on the cluster.</Banner>;
-  if (change !== "Changed") return <Banner tone="unknown">Cannot compare the object: {message}</Banner>;
-  if (fields.length === 0) return <Banner tone="warn">The object differs from its desired state.</Banner>;
-  const hasValues = fields.some(({ from, to }) => from !== undefined || to !== undefined);
-  const cell = (side: string, value: JsonValue | undefined) =>
-    value === undefined ? <td class="muted">Not set</td> : (
-      <td class={side}>
-        <pre>{toYaml(value).trimEnd()}</pre>
-      </td>
-    );
+/** Returns the hunks of each field. Without values, a field has only its path. */
+function toHunks({ fields = [] }: LiveDifference): Hunk[] {
+  const format = (value: JsonValue | undefined): string => value === undefined ? "" : toYaml(value);
+  const prefix = (sign: string, text: string): string[] => text.split("\n").slice(0, -1).map((line) => sign + line);
+  return fields.flatMap(({ path: field, from, to }) => {
+    const [desired, live] = [format(from), format(to)];
+    const [first, ...rest] = structuredPatch("", "", desired, live, "", "", PATCH_OPTIONS)?.hunks ?? [];
+    // Values that are masked can look equal.
+    const whole = { oldStart: 1, newStart: 1, lines: [...prefix("-", desired), ...prefix("+", live)] };
+    return [{ ...first ?? whole, field }, ...rest];
+  });
+}
+
+/** Returns what there is to say if there are no fields to show. */
+function explain({ change, fields = [], message }: LiveDifference): string | undefined {
+  if (change === "Removed") return "The object is missing on the cluster.";
+  if (change !== "Changed") return `Cannot compare the object: ${message}`;
+  return fields.length === 0 ? "The object differs from its desired state." : undefined;
+}
+
+export function FieldChanges({ difference }: { difference: LiveDifference }): JSX.Element {
+  const choices = useDiffChoices(true);
+  const [ref, isWide] = useIsWide();
+  const hunks = useMemo(() => toHunks(difference), [difference]);
+  const explanation = explain(difference);
+  const hasValues = countLines(hunks) > 0;
   return (
-    <table class="field-changes">
-      <thead>
-        <tr>
-          {(hasValues ? ["Field", "Desired", "Live"] : ["Field"]).map((title) => (
-            <th key={title} scope="col">{title}</th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {fields.map(({ path, from, to }) => (
-          <tr key={path}>
-            <th scope="row">
-              <code>{path.split(/(?=\/)/).flatMap((segment, index) => [<wbr key={index} />, segment])}</code>
-            </th>
-            {hasValues && <>{cell("desired", from)}{cell("live", to)}</>}
-          </tr>
-        ))}
-      </tbody>
-    </table>
+    <div class="diff-list" ref={ref}>
+      {isWide && hasValues && <LayoutSwitch choices={choices} />}
+      {explanation
+        ? <Banner tone={difference.change === "Unknown" ? "unknown" : "warn"}>{explanation}</Banner>
+        : (
+          <div class="diff-frame">
+            <DiffLines hunks={hunks} isSplit={isWide && choices[0].layout !== "unified"} sides={SIDES} isEager />
+          </div>
+        )}
+    </div>
   );
 }
 
@@ -89,7 +101,12 @@ export function ObjectDifference(
   return (
     <>
       {difference
-        ? <Difference difference={difference} entry={entry} />
+        ? (
+          <>
+            <FieldChanges difference={difference} />
+            <Origin difference={difference} entry={entry} />
+          </>
+        )
         : isCompared
         ? <NoDifferences isStale={isStale}>The live object matches its desired state.</NoDifferences>
         : <Empty title="Not compared">A comparison needs a desired manifest and a live object of this Release.</Empty>}
@@ -106,12 +123,11 @@ function NoDifferences({ isStale, children }: { isStale: boolean | undefined; ch
     : <Empty icon="ok" title="No differences">{children}</Empty>;
 }
 
-function Difference(
+function Origin(
   { difference, entry }: { difference: LiveDifference; entry: InventoryEntry | undefined },
 ): JSX.Element {
   return (
     <>
-      <FieldChanges difference={difference} />
       {difference.change === "Changed" && difference.message && <p class="muted">Note: {difference.message}.</p>}
       {entry?.drift?.changedBy && (
         <p class="muted small">
@@ -126,17 +142,19 @@ function Difference(
 export function ReleaseDifference(
   { release, from, entries = [] }: { release: Release; from: string; entries: InventoryEntry[] | undefined },
 ): JSX.Element {
-  const [limit, setLimit] = useState(OBJECTS_PER_PAGE);
+  const choices = useDiffChoices(true);
   const diff = useLive<LiveDiff>({ release, subresource: "diff", query: { from, to: "live", values: "true" } });
+  const objects = useMemo(() => {
+    const byId = new Map(entries.map((entry) => [formatId(entry), entry]));
+    const found = diff.data?.objects ??
+      entries.filter(hasDrifted).map((entry) => ({ ...parseId(formatId(entry)), ...recordedDifference(entry)! }));
+    return found.map((object) => toItem(object, byId.get(formatId(object))));
+  }, [diff.data, entries]);
   if (!diff.data && !diff.error) return <Loading />;
-  const byId = new Map(entries.map((entry) => [formatId(entry), entry]));
-  const objects = diff.data?.objects ??
-    entries.filter(hasDrifted).map((entry) => ({ ...parseId(formatId(entry)), ...recordedDifference(entry)! }));
   const remarks = [
     ...diff.data?.addedFields?.map((added) => ({ ...added, message: describeAdded(added.paths) })) ?? [],
     ...diff.data?.notes ?? [],
   ];
-  const remaining = Math.max(0, objects.length - limit) + Math.max(0, remarks.length - limit);
   return (
     <>
       <LiveNotices live={diff} subject="Live values" />
@@ -149,26 +167,33 @@ export function ReleaseDifference(
         </Banner>
       )}
       {diff.data && objects.length === 0 && (
-        <NoDifferences isStale={diff.isStale}>The live objects match this Render.</NoDifferences>
+        <NoDifferences isStale={diff.isStale}>The live objects match this version.</NoDifferences>
       )}
-      {objects.slice(0, limit).map((object) => (
-        <section key={formatId(object)} class="card section" aria-label={formatId(object)}>
-          <h2>
-            <a class="problem-name" href={selectionHref(object, "difference")}>{formatObject(object)}</a>
-          </h2>
-          <Difference difference={object} entry={byId.get(formatId(object))} />
-        </section>
-      ))}
-      {remarks.slice(0, limit).map((remark, index) => (
-        <p key={index} class="muted message">
-          <a href={selectionHref(remark, "live")}>{formatObject(remark)}</a>: {remark.message}
-        </p>
-      ))}
-      {remaining > 0 && (
-        <button type="button" onClick={() => setLimit(limit * 2)}>
-          Show more objects ({remaining} left)
-        </button>
-      )}
+      {objects.length > 0 && <DiffList items={objects} choices={choices} sides={SIDES} />}
+      <Paged items={remarks} size={REMARKS_PER_PAGE} label="notes">
+        {(shown) =>
+          shown.map((remark, index) => (
+            <p key={index} class="muted message">
+              <a href={selectionHref(remark, "live")}>{formatObject(remark)}</a>: {remark.message}
+            </p>
+          ))}
+      </Paged>
     </>
   );
+}
+
+function toItem(object: LiveKey & LiveDifference, entry: InventoryEntry | undefined): DiffItem {
+  const explanation = explain(object);
+  return {
+    title: formatObject(object),
+    change: object.change === "Removed" ? "Missing" : object.change,
+    hunks: toHunks(object),
+    messages: explanation ? [explanation] : [],
+    details: (
+      <>
+        <Origin difference={object} entry={entry} />
+        <a class="small" href={selectionHref(object, "difference")}>Open the object</a>
+      </>
+    ),
+  };
 }

@@ -38,16 +38,21 @@ export function Review(
       <LoadedCommits {...range} namespace={set.metadata.namespace} />
       {next && !hasSameContent(set, step, next, revision) && (
         <Banner tone="warn">
-          Revision {describeRevision(set, next)} has arrived since you opened this review. It needs its own approval.
+          Version {describeRevision(set, next)} has arrived since you opened this review. It needs its own approval.
         </Banner>
       )}
       {!data && !error && <Loading />}
       {(data ? !data.isComplete : error) && (
         <Banner tone="warn">
-          <strong>The preview is incomplete. The revision can change more than is shown.</strong> {error?.message}
+          <strong>The preview is incomplete. The version can change more than is shown.</strong> {error?.message}
         </Banner>
       )}
-      {data && <Report report={range.data?.changes ? omitListedCommits(data, range.data.changes) : data} />}
+      {data && (
+        <Report
+          report={range.data?.changes ? omitListedCommits(data, range.data.changes) : data}
+          origin={{ namespace: set.metadata.namespace }}
+        />
+      )}
     </>
   );
 }

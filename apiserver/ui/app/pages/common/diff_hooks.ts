@@ -1,0 +1,61 @@
+/** The state of the diff viewer: what the user has chosen, how much room there is, and what is in sight. @module */
+import type { RefObject } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { navigate, useLocation, withQuery } from "../../router.ts";
+
+const CHOICES = ["search", "change", "layout", "open", "toggled", "full"] as const;
+/** Below this width in pixels, two columns wrap most lines. */
+const MIN_SPLIT_WIDTH = 720;
+
+/** An empty string is the default. */
+export type Choices = Record<typeof CHOICES[number], string>;
+export type DiffChoices = [Choices, (changes: Partial<Choices>) => void];
+
+/** @param isInUrl false in a dialog, where a filter that outlives it would hide changes from the next review */
+export function useDiffChoices(isInUrl: boolean): DiffChoices {
+  const { searchParams } = useLocation();
+  const [local, setLocal] = useState<Partial<Choices>>({});
+  const entries = CHOICES.map((name) => [name, (isInUrl ? searchParams.get(`diff-${name}`) : local[name]) ?? ""]);
+  function choose(changes: Partial<Choices>): void {
+    if (!isInUrl) return setLocal({ ...local, ...changes });
+    const query = Object.entries(changes).map(([name, value]) => [`diff-${name}`, value]);
+    navigate(withQuery(Object.fromEntries(query)), { replace: true });
+  }
+  return [Object.fromEntries(entries), choose];
+}
+
+/** Returns whether the element that gets the ref has room for two columns. */
+export function useIsWide(): [RefObject<HTMLDivElement | null>, boolean] {
+  const ref = useRef<HTMLDivElement>(null);
+  const [isWide, setWide] = useState(innerWidth >= MIN_SPLIT_WIDTH);
+  useLayoutEffect(() => {
+    const element = ref.current!;
+    const update = (): void => setWide(element.clientWidth >= MIN_SPLIT_WIDTH);
+    // The layout changes the element's height, which an observer must not do while it is notified.
+    const observer = new ResizeObserver(() => requestAnimationFrame(update));
+    observer.observe(element);
+    update();
+    return () => observer.disconnect();
+  }, []);
+  return [ref, isWide];
+}
+
+/** Returns whether to render the content of the element that gets the ref: at once, or once it is nearly in sight. */
+export function useIsReached<T extends Element>(isEager: boolean): [RefObject<T | null>, boolean] {
+  const ref = useRef<T>(null);
+  const [wasSeen, setSeen] = useState(isEager);
+  useLayoutEffect(() => {
+    if (wasSeen) return;
+    const observer = new IntersectionObserver(
+      (entries) => entries.some(({ isIntersecting }) => isIntersecting) && setSeen(true),
+      { root: ref.current!.closest(".modal-body, main"), rootMargin: "800px" },
+    );
+    observer.observe(ref.current!);
+    return () => observer.disconnect();
+  }, [wasSeen]);
+  return [ref, isEager || wasSeen];
+}
+
+export function toChunks<T>(items: readonly T[], size: number): T[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, i) => items.slice(i * size, (i + 1) * size));
+}

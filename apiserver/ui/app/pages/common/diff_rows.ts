@@ -1,0 +1,103 @@
+/** Turns the hunks of a diff into the rows of a table, and finds the changed words. @module */
+import { diffWordsWithSpace } from "diff";
+
+export interface Hunk {
+  /** Each starts with a space, `-` or `+`. */
+  lines: string[];
+  /** The numbers of the first lines. */
+  oldStart: number;
+  newStart: number;
+  /** The field whose value starts with this hunk. */
+  field?: string;
+}
+
+export interface Line {
+  sign: string;
+  text: string;
+  oldNumber?: number;
+  newNumber?: number;
+  /** The text that this line replaces, or that replaces it. */
+  counterpart?: string | undefined;
+}
+
+/** A unified row has one line. A side-by-side row has two, of which one can be missing. */
+export type Row = { field: string } | { folded: number } | { isUnmatched: true } | { lines: (Line | undefined)[] };
+
+/** Comparing words takes quadratic time. */
+const MAX_COMPARED_LENGTH = 1_000;
+const MAX_WORD_EDITS = 60;
+
+export function listRows(hunks: readonly Hunk[], isSplit: boolean): Row[] {
+  const rows: Row[] = [];
+  let oldNumber = 1;
+  for (const hunk of hunks) {
+    if (hunk.field !== undefined) {
+      rows.push({ field: hunk.field });
+      oldNumber = 1;
+    }
+    if (hunk.oldStart > oldNumber) rows.push({ folded: hunk.oldStart - oldNumber });
+    oldNumber = hunk.oldStart;
+    let newNumber = hunk.newStart;
+    for (let i = 0; i < hunk.lines.length;) {
+      const take = (sign: string): string[] => {
+        const texts = [];
+        while (hunk.lines[i]?.[0] === sign) texts.push(hunk.lines[i++]!.slice(1));
+        return texts;
+      };
+      const [before, after] = [take("-"), take("+")];
+      const removed = before.map((text, k) => ({ sign: "-", text, oldNumber: oldNumber++, counterpart: after[k] }));
+      const added = after.map((text, k) => ({ sign: "+", text, newNumber: newNumber++, counterpart: before[k] }));
+      const height = Math.max(removed.length, added.length);
+      if (isSplit) { for (let k = 0; k < height; k++) rows.push({ lines: [removed[k], added[k]] }); }
+      else for (const line of [...removed, ...added]) rows.push({ lines: [line] });
+      if (height > 0) continue;
+      const text = hunk.lines[i++]!;
+      // The remark that a file ends without a newline.
+      if (text[0] === "\\") continue;
+      const line = { sign: " ", text: text.slice(1), oldNumber: oldNumber++, newNumber: newNumber++ };
+      rows.push({ lines: isSplit ? [line, line] : [line] });
+    }
+  }
+  return rows;
+}
+
+/** Keeps the rows that have one of the lowercase words, and marks the gaps. If none has one, all rows stay. */
+export function filterRows(rows: Row[], words: readonly string[]): Row[] {
+  const hasWord = (line: Line | undefined): boolean => words.some((word) => line?.text.toLowerCase().includes(word));
+  const kept: Row[] = [];
+  for (const row of rows) {
+    const last = kept.at(-1);
+    if ("field" in row || ("lines" in row && row.lines.some(hasWord))) kept.push(row);
+    else if (!last || !("isUnmatched" in last)) kept.push({ isUnmatched: true });
+  }
+  return kept.some((row) => "lines" in row) ? kept : rows;
+}
+
+export function countLines(hunks: readonly Hunk[], sign?: string): number {
+  return hunks.reduce((sum, { lines }) => sum + (sign ? lines.filter((line) => line[0] === sign) : lines).length, 0);
+}
+
+/** Splits a line into parts that are alternately unchanged and changed. A line that is all new is one part. */
+export function splitWords({ sign, text, counterpart }: Line): string[] {
+  if (counterpart === undefined) return [text];
+  const [before, after] = sign === "-" ? [text, counterpart] : [counterpart, text];
+  const changes = Math.max(before.length, after.length) <= MAX_COMPARED_LENGTH &&
+    diffWordsWithSpace(before, after, { maxEditLength: MAX_WORD_EDITS });
+  if (!changes) return splitAtCommonEnds(text, counterpart);
+  if (!changes.some(({ added, removed, value }) => !added && !removed && /[\p{L}\d]/u.test(value))) return [text];
+  const parts = [""];
+  for (const { added, removed, value } of changes) {
+    if (sign === "-" ? added : removed) continue;
+    if ((added || removed) === (parts.length % 2 === 0)) parts[parts.length - 1] += value;
+    else parts.push(value);
+  }
+  return parts;
+}
+
+function splitAtCommonEnds(text: string, other: string): string[] {
+  const shorter = Math.min(text.length, other.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && text[head] === other[head]) head++;
+  while (tail < shorter - head && text.at(-1 - tail) === other.at(-1 - tail)) tail++;
+  return [text.slice(0, head), text.slice(head, text.length - tail), text.slice(text.length - tail)];
+}

@@ -1,0 +1,125 @@
+/** Lists the objects of a report, each with what happens to it. @module */
+import { formatCount, formatObjectRef } from "../../base/format/mod.ts";
+import { MAX_UNFOLDED } from "./fold_diffs.ts";
+import { createRenamer } from "./origin.ts";
+import type { Consequence, PlanDiff, PlannedRelease, PlanObject, PlanReport } from "./report.ts";
+import { createScoper, describeTruncation, type Scoped, toMember } from "./summary.ts";
+import { describeVersionLabels } from "./versions.ts";
+
+/** The consequences that say more than the diff does. If an object has several, the first one counts. */
+const EFFECTS = { Reject: "Rejected", Delete: "Deleted", Recreate: "Recreated", Keep: "Kept" } as const;
+
+/** One object, in all Releases that treat it alike. Like the headline, count it once for each of `releases`. */
+export interface PlannedObject extends Scoped {
+  /** Unset if the whole Release is rejected. */
+  object: PlanObject & { file?: string } | undefined;
+  /** How many earlier objects of its diff have the same name, as those of another tool can in different files. */
+  namesake: number;
+  change: PlanDiff["objects"][number]["change"] | typeof EFFECTS[keyof typeof EFFECTS];
+  messages: string[];
+  /** Unset if only a consequence names the object. */
+  diff: SelectedText | undefined;
+}
+
+/** The text of a diff, which several objects share. */
+export interface SelectedText {
+  text: string;
+  /** Says which changes of version labels `text` omits. */
+  labels: string | undefined;
+  /** Set if `text` is incomplete. It names the limit, and how to see the rest. */
+  truncation: string | undefined;
+}
+
+/** One object in one Release. */
+interface Occurrence extends Pick<PlannedObject, "object" | "namesake" | "change" | "messages" | "diff"> {
+  release: PlannedRelease;
+  key: string;
+}
+
+/** @param withLabels whether the texts include the changes of version labels */
+export function listPlannedObjects(report: PlanReport, withLabels: boolean): PlannedObject[] {
+  const texts = report.diffs.map((diff) => selectText(report, diff, withLabels));
+  const repeats = describeRepeats(report);
+  const rename = createRenamer(report);
+  const occurrences = report.releases.flatMap((release): Occurrence[] => {
+    const { diff: index = -1, consequences } = release;
+    const effects = Object.keys(EFFECTS).flatMap((type) => consequences.filter((one) => one.type === type));
+    const objects = report.diffs[index]?.objects ?? [];
+    const keys = new Set(effects.length > 0 ? objects.map(getKey) : []);
+    const unmatched = Map.groupBy(effects, ({ object }) => object ? findKey(object, keys) : "");
+    const explain = (found: Consequence[] = []): string[] => found.flatMap((one) => one.message ?? []).map(rename);
+    const seen = new Map<string, number>();
+    const changed = objects.map((object, position): Occurrence => {
+      const key = getKey(object);
+      const [found, namesake] = [unmatched.get(key), seen.get(key) ?? 0];
+      unmatched.delete(key);
+      seen.set(key, namesake + 1);
+      return {
+        release,
+        key: `${index} ${position}`,
+        object,
+        namesake,
+        change: found ? readEffect(found) : object.change,
+        messages: [...explain(found), ...repeats.get(object) ?? []],
+        diff: texts[index],
+      };
+    });
+    const others = [...unmatched].flatMap(([key, all]) =>
+      (key ? [all] : all.map((one) => [one])).map((found): Occurrence => (
+        {
+          release,
+          key,
+          object: found[0]!.object,
+          namesake: 0,
+          change: readEffect(found),
+          messages: explain(found),
+          diff: undefined,
+        }
+      ))
+    );
+    return [...changed, ...others];
+  });
+  const describe = createScoper(report);
+  const groups = Map.groupBy(occurrences, ({ key, change, messages }) => [key, change, ...messages].join("\n"));
+  return [...groups.values()].map((group) => {
+    const { object, namesake, change, messages, diff } = group[0]!;
+    return { object, namesake, change, messages, diff, ...describe(group.map(({ release }) => toMember(release))) };
+  });
+}
+
+function getKey(object: PlanObject): string {
+  return `${object.group} ${formatObjectRef(object)}`;
+}
+
+/** A consequence names the namespace also if the manifest leaves it to the Release. */
+function findKey(object: PlanObject, keys: ReadonlySet<string>): string {
+  return [getKey(object), getKey({ ...object, namespace: "" })].find((key) => keys.has(key)) ?? getKey(object);
+}
+
+function readEffect([first]: Consequence[]): PlannedObject["change"] {
+  return EFFECTS[first!.type as keyof typeof EFFECTS];
+}
+
+/** Prefers a text that is complete. */
+function selectText(report: PlanReport, diff: PlanDiff, withLabels: boolean): SelectedText {
+  const brief = diff.truncated || (!withLabels && !diff.brief?.truncated) ? diff.brief : undefined;
+  const { text, truncated } = brief ?? diff;
+  return {
+    text,
+    labels: brief?.labels && describeVersionLabels(brief.labels),
+    truncation: truncated ? describeTruncation(report, diff, text) : undefined,
+  };
+}
+
+/** Tells the reviewer which objects need not be read one by one. */
+function describeRepeats({ diffs, releases }: PlanReport): Map<PlanObject, string[]> {
+  const byDiff = Map.groupBy(releases, ({ diff }) => diff);
+  const parts = diffs.flatMap(({ objects, sections = [] }, index) =>
+    sections.map(({ object, digest }) => ({ object: objects[object]!, digest, count: byDiff.get(index)?.length ?? 0 }))
+  );
+  const groups = [...Map.groupBy(parts, ({ digest }) => digest).values()].filter(({ length }) => length > MAX_UNFOLDED);
+  return new Map(groups.flatMap((group) => {
+    const count = formatCount(group.reduce((sum, part) => sum + part.count, 0), "object");
+    return group.map(({ object }) => [object, [`${count} have this change, apart from names and checksums`]]);
+  }));
+}
