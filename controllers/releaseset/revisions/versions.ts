@@ -11,6 +11,7 @@ import {
   findClusterStep,
   isHeldFromSet,
   listVersionItems,
+  MAX_STEP_VERSIONS,
   parseStepRevision,
   readChange,
   readReleaseState,
@@ -18,8 +19,6 @@ import {
 } from "../../../shared/api/state/mod.ts";
 import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
-
-const MAX_ITEMS = 10;
 
 const changes = new WeakMap<Release, VersionChange>();
 
@@ -34,7 +33,7 @@ export function withRunningVersions(
   const merge = (lists: string[][]): string[] => {
     const counts = Map.groupBy(lists.flat(), (item) => item);
     // What only some of the clusters run must not be cut off.
-    return [...counts].sort(([, a], [, b]) => a.length - b.length).slice(0, MAX_ITEMS).map(([item]) => item);
+    return [...counts].sort(([, a], [, b]) => a.length - b.length).slice(0, MAX_STEP_VERSIONS).map(([item]) => item);
   };
   return steps.map(({ versions: _, ...status }) => {
     const own = (byStep.get(status.step) ?? []).flatMap(({ live }) =>
@@ -73,7 +72,10 @@ export function recordVersions(
       if (!entry || entry.versions || findClusterStep(set, spec.cluster.name) !== step) continue;
       const state = readReleaseState(release);
       if (isHeldFromSet(state) || state.conditions.Applied.current?.status !== "True") continue;
-      entry.versions = listVersionItems(status!.versions?.rollout ?? status!.versions?.running).slice(0, MAX_ITEMS);
+      entry.versions = listVersionItems(status!.versions?.rollout ?? status!.versions?.running).slice(
+        0,
+        MAX_STEP_VERSIONS,
+      );
     }
   }
 }

@@ -22,6 +22,9 @@ export interface VersionChange {
 /** The number of items in a summary. */
 const MAX_SUMMARY_ITEMS = 3;
 
+/** The number of images and charts that a set records for a step. A list of this length can be incomplete. */
+export const MAX_STEP_VERSIONS = 10;
+
 /** Returns the revision that was deployed, or for an observing Release the one that the cluster is compared with. */
 export function readRevision({ status }: Release): string | undefined {
   return (status?.observedSince ? status.next : status?.source)?.revision;
@@ -111,16 +114,24 @@ export function listVersionItems({ chart, images = [] }: Partial<ReleaseVersion>
 }
 
 /** Returns the images and the chart with which a step of a set has run a revision. */
+export function listStepVersions(
+  set: Pick<ReleaseSet, "status">,
+  step: number,
+  revision: string | undefined,
+): string[] {
+  return sortItems(set, step, listRevisionVersions(set, step, revision));
+}
+
 export function formatStepVersions(
   set: Pick<ReleaseSet, "status">,
   step: number,
   revision: string | undefined,
 ): string {
-  return formatItems(set, step, listRevisionVersions(set, step, revision));
+  return formatItems(listStepVersions(set, step, revision));
 }
 
-/** Returns what a step's clusters run, and its target if they do not run that, as in `web:1.2 -> web:1.1 (failed)`. */
-export function formatRunningVersions(set: Pick<ReleaseSet, "status">, status: StepStatus): string {
+/** Returns what a step's clusters run, and the other items of its target if they do not run that. */
+export function readRunningVersions(set: Pick<ReleaseSet, "status">, status: StepStatus): VersionChange {
   const { step, state, revision, trigger, versions: { running = [], rollout } = {} } = status;
   // A Release that has not started on the step's revision knows nothing about it.
   const isDue = state === "Failed" || state === "Progressing" || trigger === "Pin" || trigger === "Rollback";
@@ -129,10 +140,19 @@ export function formatRunningVersions(set: Pick<ReleaseSet, "status">, status: S
     phase: state === "Failed" ? "failed" : "pending",
   };
   const added = items.filter((item) => !running.includes(item));
-  const list = (items: string[]): string[] => items.length > 0 ? [formatItems(set, step, items)] : [];
+  return {
+    running: sortItems(set, step, running),
+    ...added.length > 0 && { rollout: { items: sortItems(set, step, added), phase } },
+  };
+}
+
+/** Returns a text such as `web:1.2 -> web:1.1 (failed)`. */
+export function formatRunningVersions(set: Pick<ReleaseSet, "status">, status: StepStatus): string {
+  const { running, rollout } = readRunningVersions(set, status);
+  const list = (items: string[]): string[] => items.length > 0 ? [formatItems(items)] : [];
   return formatVersionChange({
     running: list(running),
-    ...added.length > 0 && { rollout: { items: list(added), phase } },
+    ...rollout && { rollout: { ...rollout, items: list(rollout.items) } },
   });
 }
 
@@ -142,10 +162,15 @@ function listRevisionVersions({ status }: Pick<ReleaseSet, "status">, step: numb
 }
 
 /** Those that vary come first. */
-function formatItems({ status }: Pick<ReleaseSet, "status">, step: number, items: readonly string[]): string {
+function sortItems({ status }: Pick<ReleaseSet, "status">, step: number, items: readonly string[]): string[] {
   const entries = status?.history?.filter((entry) => entry.step === step) ?? [];
   const count = (item: string): number => entries.filter(({ versions }) => versions?.includes(item)).length;
-  return formatNames(items.toSorted((a, b) => count(a) - count(b)), MAX_SUMMARY_ITEMS);
+  return items.toSorted((a, b) => count(a) - count(b));
+}
+
+function formatItems(items: readonly string[]): string {
+  if (items.length < MAX_STEP_VERSIONS) return formatNames(items, MAX_SUMMARY_ITEMS);
+  return `${items.slice(0, MAX_SUMMARY_ITEMS).join(", ")} and at least ${items.length - MAX_SUMMARY_ITEMS} more`;
 }
 
 /** Returns the versions that a set's steps run, such as `staging: web:1.2; prod: web:1.1`, or only one if they are equal. */

@@ -77,7 +77,7 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
   const page = await browser.open(await adminKubeconfig(system), "/ui/releasesets");
   await see(page, "No ReleaseSets");
   await applySet(["c1", "c2", "c3"]);
-  await page.getByRole("row", { name: /Waiting .*1 of 3 succeeded .*waits for approval/ }).waitFor();
+  await page.getByRole("row", { name: /Waiting .*staging waits for approval .*1 of 3 succeeded/ }).waitFor();
   await checkAccessibility(page, "releasesets");
   await page.getByRole("link", { name: "shop" }).click();
   await preview(page, "Approve", "Approves step 2 (staging), which has 1 cluster: c2");
@@ -137,7 +137,7 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
   });
   await openSection(page, "Sources");
   await page.getByRole("link", { name: "charts" }).click();
-  await page.getByRole("row", { name: /redis >=9 VersionNotFound No version matches/ }).waitFor();
+  await page.getByRole("row", { name: /redis >=9 Version not found No version matches/ }).waitFor();
   await checkAccessibility(page, "registry");
 });
 
@@ -182,7 +182,7 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
   const untilState = (step: Locator, state: string) => step.getByText(state, { exact: true }).first().waitFor();
   await perform(page, production, "Approve", "First installation");
   await untilState(production, "Done");
-  assert.equal(await page.getByRole("list", { name: "Pipeline" }).getByRole("heading", { level: 2 }).count(), 3);
+  assert.equal(await page.getByRole("list", { name: "Pipeline" }).getByRole("heading", { level: 2 }).count(), 2);
 
   // A diff that cannot be loaded is not an empty diff.
   await commit("shop:2", "Add a shopping cart");
@@ -212,11 +212,11 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
 
   await perform(page, page.getByRole("row", { name: /^production .*Open the shop/ }), "Roll back", "Orders are lost");
   await untilImages(system, { c1: "shop:3", c2: "shop:1", c3: "shop:1" });
-  await page.getByRole("row", { name: /^production .* Deployed .* Rollback .* Orders are lost/ }).waitFor();
+  await page.getByRole("row", { name: /^production .* Deployed .* Rollback by .* Orders are lost/ }).waitFor();
   await openTab(page, "Overview");
   await untilState(production, "Pinned");
   await perform(page, production, "Unpin", "The cause is known");
-  await untilState(production, "WaitingForApproval");
+  await untilState(production, "Waiting for approval");
 
   prometheus.respond = async () => {
     const errors = await hasImage(system, "c1", "shop:4") ? 0.31 : 0;
@@ -224,18 +224,18 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
     return undefined;
   };
   await commit("shop:4", "Cache the prices");
-  await untilState(staging, "RolledBack");
+  await untilState(staging, "Rolled back");
   await staging.getByText("0.31", { exact: true }).waitFor();
   await staging.getByText(query, { exact: true }).waitFor();
   await untilImages(system, { c1: "shop:3" });
   await checkAccessibility(page, "pipeline-rolled-back");
   await openSection(page, "Fleet");
-  await page.getByRole("listitem").filter({ hasText: "RolledBack" }).getByRole("link", { name: "shop", exact: true })
+  await page.getByRole("listitem").filter({ hasText: "Rolled back" }).getByRole("link", { name: "shop", exact: true })
     .click();
 
   await open(production, "Pin");
   const hotfix = await dialog.getByRole("option", { name: /Cache the prices/ }).getAttribute("value");
-  await dialog.getByRole("combobox", { name: "Revision" }).selectOption(hotfix);
+  await dialog.getByRole("combobox", { name: "Version" }).selectOption(hotfix);
   await dialog.getByRole("combobox", { name: "Expires" }).selectOption("In 8 hours");
   await dialog.getByRole("textbox", { name: "Reason" }).fill("Hotfix for the sale");
   await dialog.getByText(/Cache the prices.* has not passed the earlier steps/).waitFor();
@@ -257,7 +257,7 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
   prometheus.respond = () => new Response(null, { status: 503 });
   await preview(page, "Sync", /Step 1 \(staging\) tries .*Cache the prices.* again/);
   await confirm(page, "Sync");
-  await untilState(staging, "WaitingForChecks");
+  await untilState(staging, "Waiting for checks");
   await perform(page, staging, "Waive", "Prometheus is down");
   await untilState(staging, "Done");
   await untilImages(system, { c1: "shop:4", c2: "shop:4" });
@@ -287,8 +287,14 @@ Deno.test("the dialog rolls production back while staging is broken", async () =
   });
   await convoy(system, "wait releaseset/shop");
   await convoy(system, `wait releaseset/shop --revision ${await commit("shop:2")}`);
-  await commit("shop:broken");
+  // With the default deadline, the rollout would count as running for minutes.
+  const broken = deployment("web", { image: "shop:broken" }).replace("spec:", "spec:\n  progressDeadlineSeconds: 1");
+  await system.repository.commit({ "shop/all.yaml": `${namespace()}---\n${broken}` });
   await untilImages(system, { c1: "shop:broken" });
+  await eventually(async () => {
+    const { status } = await system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "shop" });
+    return status?.history?.at(-1)?.result === "Failed";
+  }, { timeout: 60_000, every: 100, on: "the failure in staging" });
   await assert.rejects(
     convoy(system, "rollback releaseset/shop --step production"),
     /cannot be rolled back.*--revision/,

@@ -47,6 +47,13 @@ export function findClusterStep(set: Pick<ReleaseSet, "status">, cluster: string
     listSteps(set).find(({ clusterNames }) => clusterNames?.includes(cluster))?.step;
 }
 
+/** Returns the clusters that the status assigns to a step, or to any step. */
+export function listStepClusters(set: Pick<ReleaseSet, "status">, step?: number): string[] {
+  const named = listSteps(set).flatMap(({ clusterNames = [] }) => clusterNames);
+  const recorded = (set.status?.records ?? []).flatMap(({ step, clusters }) => step ? Object.keys(clusters) : []);
+  return [...new Set([...named, ...recorded])].filter((name) => !step || findClusterStep(set, name) === step);
+}
+
 /** Returns the step that a Release of the set belongs to, as far as the status and the Release's annotations show it. */
 export function findReleaseStep(set: Pick<ReleaseSet, "status">, { metadata, spec }: Release): number | undefined {
   const read = (name: string): number | undefined => parseStepRevision(metadata.annotations?.[name])?.step;

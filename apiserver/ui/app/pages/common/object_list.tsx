@@ -26,10 +26,13 @@ export interface ObjectListProps<T> {
   stepOf?(object: T): number;
   /** Further text that the search matches. */
   keywordsOf?(object: T): string;
+  /** Whether rows grow to fit their text, unless there are too many to draw them all. */
+  wraps?: boolean;
   /** Explains an empty list. */
   children: ComponentChildren;
 }
 
+const MAX_WRAPPED_ROWS = 100;
 const ORDER: Tone[] = ["bad", "warn", "progress", "unknown", "stale", "paused", "ok"];
 
 function rank({ status }: WithConditions): number {
@@ -101,7 +104,16 @@ export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectL
                   <a href={withQuery({ q: "", state: "", cluster: "", label: "" })}>Clear the filters</a>
                 </Empty>
               )
-              : <Table virtual label={label} columns={all} rows={rows} rowKey={href} />}
+              : (
+                <Table
+                  stacked
+                  virtual={!props.wraps || rows.length > MAX_WRAPPED_ROWS}
+                  label={label}
+                  columns={all}
+                  rows={rows}
+                  rowKey={href}
+                />
+              )}
           </>
         )}
     </Await>

@@ -2,12 +2,12 @@
 import type { JSX } from "preact";
 import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
 import { formatShortHeadline, readApplicationState } from "../../../../../shared/api/state/mod.ts";
-import { useStale } from "../../api/hooks.ts";
 import { Badge } from "../../components/mod.ts";
-import { findApplications, SET_LABEL, useFleetReleases } from "../../fleet/applications.ts";
-import { type FleetApplication, TONES } from "../../fleet/model.ts";
+import { findApplications } from "../../fleet/applications.ts";
+import { type FleetApplication, type FleetRelease, TONES } from "../../fleet/model.ts";
 import { withQuery } from "../../router.ts";
 import { formatClusterNames } from "./steps.ts";
+import { rewordMessage } from "./wording.ts";
 
 export function ApplicationBadge({ state }: FleetApplication): JSX.Element {
   return <Badge tone={TONES[state]}>{state}</Badge>;
@@ -15,7 +15,9 @@ export function ApplicationBadge({ state }: FleetApplication): JSX.Element {
 
 export function describeApplication(application: FleetApplication): string {
   const clusters = formatDecidingClusters(application);
-  return clusters ? `${application.state} on ${clusters}` : formatShortHeadline(application.set!);
+  return clusters
+    ? `${application.state} on ${clusters}`
+    : rewordMessage(application.set!, formatShortHeadline(application.set!));
 }
 
 /** Returns "" if the state is that of the set. */
@@ -24,14 +26,12 @@ function formatDecidingClusters({ set, state, releases }: FleetApplication): str
   return formatClusterNames([...new Set(deciding.map(({ cluster }) => cluster))]);
 }
 
-export function SetSubtitle({ set }: { set: ReleaseSet }): JSX.Element {
-  const { namespace = "", name } = set.metadata;
-  const { data } = useFleetReleases(namespace, useStale(namespace), `${SET_LABEL}=${name}`);
-  const application = data && findApplications(data, [set])[0];
+export function SetSubtitle({ set, releases }: { set: ReleaseSet; releases: FleetRelease[] | undefined }): JSX.Element {
+  const application = releases && findApplications(releases, [set])[0];
   const clusters = application && formatDecidingClusters(application);
   return (
     <div class="toolbar">
-      <span>ReleaseSet in {namespace}</span>
+      <span>ReleaseSet in {set.metadata.namespace}</span>
       {application && <ApplicationBadge {...application} />}
       {clusters && <a href={withQuery({ tab: "releases" })}>on {clusters}</a>}
     </div>

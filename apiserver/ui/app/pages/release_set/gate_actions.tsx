@@ -3,7 +3,6 @@ import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import { listApprovedSteps } from "../../../../../shared/api/preview/mod.ts";
 import {
   canReachStep,
-  describeRevision,
   describeStep,
   findApproval,
   findSkip,
@@ -18,6 +17,7 @@ import { formatCount } from "../common/format.ts";
 import { Review } from "./review.tsx";
 import { getAccess, type SetAction } from "./set_action.ts";
 import { formatClusterNames, formatStepName } from "./steps.ts";
+import { describeVersion } from "./wording.ts";
 
 export function listGateActions(set: ReleaseSet, now: number): SetAction[] {
   return listSteps(set).flatMap((status) => [
@@ -57,7 +57,7 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
       summary: `Approves ${describeStep(set, step)}, which has ${formatCount(ownClusters, "cluster")}` +
         `${ownClusters > 0 ? `: ${formatClusterNames(clusterNames, ownClusters)}` : ""}. ` +
         (later.length > 0 ? `These steps follow without another approval: ${later.join(", ")}. ` : "") +
-        "The approval applies only to this revision:",
+        "The approval applies only to this version:",
       review: (onLoaded) => <Review key={JSON.stringify(basis)} step={step} revision={revision} onLoaded={onLoaded} />,
     }),
     body: ({ reason }) => ({ step, revision, reason }),
@@ -77,9 +77,9 @@ function skip(set: ReleaseSet, { step, state }: StepStatus, now: number): SetAct
     basis: target,
     hasReason: "required",
     preview: () => ({
-      summary: `Lets revision ${describeRevision(set, target.revision)} continue to the later steps. ` +
+      summary: `Lets ${describeVersion(set, target.revision)} continue to the later steps. ` +
         "Their approvals still apply, and the history records the skip.",
-      warning: "The revision passes this step without evidence that it works.",
+      warning: "The version passes this step without evidence that it works.",
     }),
     body: ({ reason }) => ({ ...target, skip: true, reason }),
   }];
@@ -97,7 +97,7 @@ function waive(set: ReleaseSet, { step }: StepStatus, check: string, now: number
     basis: target,
     hasReason: "required",
     preview: () => ({
-      summary: `The check no longer holds back revision ${describeRevision(set, target.revision)}. ` +
+      summary: `The check no longer holds back ${describeVersion(set, target.revision)}. ` +
         "The soak period and the other checks still apply, and the history records the waiver.",
     }),
     body: ({ reason }) => ({ ...target, waive: check, reason }),

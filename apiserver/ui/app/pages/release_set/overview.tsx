@@ -1,50 +1,50 @@
 /** The first tab of a ReleaseSet: its pipeline, revisions, problems and strategy. @module */
 import type { JSX } from "preact";
-import type {
-  Cluster,
-  ReleaseSet,
-  ReleaseSetStatus,
-  SetRevisionStatus,
-  StepStatus,
-} from "../../../../../shared/api/mod.ts";
-import { Badge, type Column, Icon, Table, type Tone } from "../../components/mod.ts";
+import type { ReleaseSet, ReleaseSetStatus, SetRevisionStatus, StepStatus } from "../../../../../shared/api/mod.ts";
+import { Badge, type Column, Table, type Tone } from "../../components/mod.ts";
 import { Conditions } from "../common/conditions.tsx";
-import { abbreviateRevision, shortenCommits } from "../common/format.ts";
+import { formatMessage, formatReason } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
+import { Version } from "../common/version.tsx";
 import { Time } from "../../components/time.tsx";
 import { CLUSTER_STATES, ClusterBar } from "./cluster_bar.tsx";
 import type { SetAction } from "./set_action.ts";
-import { getRevision, listShownSteps, readSetHeadline } from "../../../../../shared/api/state/mod.ts";
-import { useList } from "../../api/hooks.ts";
-import { CLUSTERS } from "../../api/resources.ts";
-import { getSourceObjectRef, ObjectLink } from "../common/links.tsx";
+import { listShownSteps, readSetHeadline } from "../../../../../shared/api/state/mod.ts";
 import { withQuery } from "../../router.ts";
 import { ActionButton } from "../actions/action_bar.tsx";
 import { findRemedy } from "./set_actions.ts";
+import { Pipeline, type PipelineProps } from "./pipeline.tsx";
 import { Revision } from "./revision.tsx";
-import { getStepTone, StepCard } from "./step_card.tsx";
+import { getStepTone } from "./step_card.tsx";
 import { formatStepName } from "./steps.ts";
+import { rewordMessage } from "./wording.ts";
 
 type Problem = NonNullable<ReleaseSetStatus["problems"]>[number];
 
 const PROBLEM_COLUMNS: Column<Problem>[] = [
   {
     title: "Cluster",
+    sortBy: ({ cluster }) => cluster,
     width: "12rem",
     cell: ({ cluster, item }) => (
       <>
-        <a href={withQuery({ tab: "releases", q: cluster })}>
+        <a href={withQuery({ tab: "releases", cluster })}>
           <strong>{cluster}</strong>
         </a>{" "}
         {item}
       </>
     ),
   },
-  { title: "Reason", width: "12rem", cell: ({ reason }) => <Badge tone="warn">{reason}</Badge> },
-  { title: "Cause", cell: ({ message }) => <span class="message">{shortenCommits(message)}</span> },
+  {
+    title: "Reason",
+    sortBy: ({ reason }) => reason,
+    width: "12rem",
+    cell: ({ reason }) => <Badge tone="warn">{formatReason(reason)}</Badge>,
+  },
+  { title: "Cause", cell: ({ message }) => <span class="message">{formatMessage(message, true)}</span> },
 ];
 
-export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): JSX.Element {
+export function Overview({ set, actions, releases }: PipelineProps): JSX.Element {
   const { spec: { strategy }, status = {} } = set;
   const { clusters, problems, unmatched } = status;
   return (
@@ -56,9 +56,10 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
           messages={{ RolloutSucceeded: <Headline set={set} actions={actions} /> }}
         />
       </div>
-      <Pipeline set={set} actions={actions} />
+      <Pipeline releases={releases} set={set} actions={actions} />
       {problems && (
         <Table
+          stacked
           label="Problems"
           columns={PROBLEM_COLUMNS}
           rows={problems}
@@ -82,12 +83,17 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
               Releases: status.releases && `${status.releases.succeeded} of ${status.releases.total} succeeded`,
               Started: status.startedAt && <Time at={status.startedAt} />,
               Finished: status.finishedAt && <Time at={status.finishedAt} />,
-              Sources: status.sources?.map((s, i) => (
+              Sources: status.sources?.map(({ kind, name, revision, namespace = set.metadata.namespace! }, i) => (
                 <div key={i}>
-                  {s.name} <code>{abbreviateRevision(s.revision ?? "")}</code>
+                  {name}{" "}
+                  <Version
+                    revision={revision}
+                    namespace={set.metadata.namespace}
+                    repository={kind === "GitRepository" ? { namespace, name } : undefined}
+                  />
                 </div>
               )),
-              "Unmatched Releases": unmatched &&
+              "Releases no longer selected": unmatched &&
                 `${unmatched.releases.join(", ")}${
                   unmatched.count > unmatched.releases.length ? ` (${unmatched.count} in total)` : ""
                 }`,
@@ -97,16 +103,18 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
         <Section title="Strategy">
           <Fields
             values={{
-              "Max unavailable": strategy.maxUnavailable,
-              "On change": strategy.onChange ?? "Restart",
-              "On failure": strategy.onFailure,
+              "Updated at once": `At most ${strategy.maxUnavailable}`,
+              "A newer version": strategy.onChange === "Queue"
+                ? "Waits until a step has finished"
+                : "Restarts the rollout",
+              "After a failure": strategy.onFailure === "Rollback" ? "Roll back" : strategy.onFailure,
               "New commits": strategy.commits === "Step" ? "Go through the steps" : "Reach all clusters together",
               Windows: strategy.windows?.map((w, i) => (
                 <div key={i}>
                   <code>{w.schedule}</code> for {w.duration} ({w.timeZone})
                 </div>
               )),
-              "On unmatch": set.spec.onUnmatch,
+              "No longer selected": `${set.spec.onUnmatch} the Release`,
             }}
           />
         </Section>
@@ -120,64 +128,17 @@ function Headline({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): 
   const remedy = findRemedy(set, actions);
   return (
     <>
-      {shortenCommits(summary)}
+      {rewordMessage(set, summary)}
       {remedy && <ActionButton {...remedy} />}
-      {cause && <span class="line muted">{shortenCommits(cause)}</span>}
+      {cause && <span class="line muted">{rewordMessage(set, cause)}</span>}
     </>
-  );
-}
-
-export function Pipeline({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): JSX.Element {
-  // Without access to the Clusters, a freeze shows only in the message of a step that waits for it.
-  const { data = [] } = useList<Cluster>(CLUSTERS, {
-    namespace: set.spec.clusters.namespace ?? set.metadata.namespace,
-  });
-  const withFreeze = data.filter(({ spec }) => spec.freeze);
-  return (
-    <ol class="pipeline" aria-label="Pipeline">
-      <li>
-        <SourceCard set={set} />
-      </li>
-      {listShownSteps(set).map((step) => (
-        <li key={step.step}>
-          <StepCard set={set} step={step} actions={actions} clusters={withFreeze} />
-        </li>
-      ))}
-    </ol>
-  );
-}
-
-function SourceCard({ set }: { set: ReleaseSet }): JSX.Element {
-  const { git, chart } = set.spec.template.spec.source;
-  const source = getSourceObjectRef(set.spec.template.spec.source, set.metadata.namespace!);
-  const hasExpression = `${source.namespace}/${source.name}`.includes("${{");
-  const newest = getRevision(set, set.status?.revision);
-  return (
-    <div class="step-card source tone-unknown" role="group" aria-label="source">
-      <div class="step-title">
-        <h2>
-          <Icon name="Sources" /> Source
-        </h2>
-      </div>
-      {newest ? <Revision set={set} id={newest.revision} /> : <p class="muted">No revision yet</p>}
-      <Fields
-        values={{
-          Created: newest && <Time at={newest.createdAt} />,
-          "Changed by": newest?.change?.by,
-          Reason: newest?.change?.reason,
-          [source.resource.kind]: hasExpression ? <code>{source.name}</code> : <ObjectLink {...source} />,
-          Path: git?.path,
-          Chart: chart?.name,
-        }}
-      />
-    </div>
   );
 }
 
 /** An older revision is shown only while a step has it. */
 const RECENT = 4;
 
-export function RevisionStrip({ set }: { set: ReleaseSet }): JSX.Element | null {
+function RevisionStrip({ set }: { set: ReleaseSet }): JSX.Element | null {
   const steps = listShownSteps(set);
   const shown = (set.status?.revisions ?? []).map((revision) => ({
     revision,
@@ -185,7 +146,7 @@ export function RevisionStrip({ set }: { set: ReleaseSet }): JSX.Element | null 
   })).filter(({ positions }, index) => index < RECENT || positions.length > 0);
   if (shown.length === 0) return null;
   return (
-    <Section title="Revisions">
+    <Section title="Versions">
       <ol class="revision-strip">
         {shown.map(({ revision, positions }) => (
           <li key={revision.revision} class={positions.length === 0 ? "unused" : undefined}>

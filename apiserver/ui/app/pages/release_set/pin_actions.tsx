@@ -4,7 +4,6 @@ import { CommitList } from "../common/commit_list.tsx";
 import type { ComponentChildren, JSX } from "preact";
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
-  describeRevision,
   describeStep,
   findRolledBackRevision,
   findStoppedChange,
@@ -22,8 +21,9 @@ import { Fields } from "../common/layout.tsx";
 import { Revision } from "./revision.tsx";
 import { getAccess, type SetAction } from "./set_action.ts";
 import { formatClusterNames } from "./steps.ts";
+import { describeVersion } from "./wording.ts";
 
-const FIX_SUMMARY = "The fix and later revisions are promoted through their approvals and checks. " +
+const FIX_SUMMARY = "The fix and later versions are promoted through their approvals and checks. " +
   "Older ones are discarded, with their approvals.";
 
 export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
@@ -93,10 +93,10 @@ function pin(set: ReleaseSet, { step, revision: current }: StepStatus): SetActio
   if (initial === undefined) return [];
   const select = (
     <label>
-      Revision
+      Version
       <select name="revision">
         {[initial, ...retained.filter((id) => id !== initial)].map((id) => (
-          <option key={id} value={id}>{id === current ? "Current: " : ""}{describeRevision(set, id)}</option>
+          <option key={id} value={id}>{id === current ? "Current: " : ""}{describeVersion(set, id)}</option>
         ))}
       </select>
     </label>
@@ -117,7 +117,7 @@ function pinQueued(set: ReleaseSet, { step, queuedRevision }: StepStatus): SetAc
     id: `pin/${step}/${queuedRevision}`,
     location: `step/${step}`,
     label: "Pin queued",
-    title: `Pin ${describeStep(set, step)} to the queued revision`,
+    title: `Pin ${describeStep(set, step)} to the queued version`,
   }];
 }
 
@@ -135,8 +135,8 @@ function requestPin(
     isUrgent: true,
     hasReason: true,
     preview: (form) => ({
-      summary: "This revision needs no approval, checks or window. " +
-        "The clusters get no other revision until the pin is removed or expires.",
+      summary: "This version needs no approval, checks or window. " +
+        "The clusters get no other version until the pin is removed or expires.",
       inputs: (
         <>
           <div class="form-row">
@@ -200,17 +200,17 @@ function unpin(set: ReleaseSet, step: number | undefined): SetAction {
     basis: [set.spec.pins],
     hasReason: true,
     preview: ({ revision }) => ({
-      summary: revision ? FIX_SUMMARY : "Newer revisions are promoted again, through their approvals and checks. " +
-        "Until then, the clusters keep what they run. A revision that still has what you rolled back waits.",
+      summary: revision ? FIX_SUMMARY : "Newer versions are promoted again, through their approvals and checks. " +
+        "Until then, the clusters keep what they run. A version that still has what you rolled back waits.",
       inputs: fixes.length > 0 && (
         <label>
-          Revision with the fix
+          Version with the fix
           <select name="revision">
             <option value="">None yet</option>
             {fixes.map((id) => (
               <option key={id} value={id}>
                 {undone.includes(id) ? "Rolled back: " : ""}
-                {describeRevision(set, id)}
+                {describeVersion(set, id)}
               </option>
             ))}
           </select>
@@ -235,7 +235,7 @@ function nameFix(set: ReleaseSet, step: number, revision: string): SetAction {
     access: getAccess(set, "delete", "pin"),
     basis: revision,
     preview: () => ({
-      summary: `The fix is ${describeRevision(set, revision)}. ${FIX_SUMMARY}`,
+      summary: `The fix is ${describeVersion(set, revision)}. ${FIX_SUMMARY}`,
     }),
     query: () => ({ step: `${step}`, revision }),
   };

@@ -1,46 +1,45 @@
 /** Identifies a revision of a ReleaseSet by its commit or version. @module */
-import { commitHref } from "../../router.ts";
-import type { JSX } from "preact";
+import { Fragment, type JSX } from "preact";
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
-  formatRunningVersions,
-  formatStepVersions,
   getRevision,
   listShownSources,
+  listStepVersions,
+  readRunningVersions,
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
+import { formatVersion } from "../common/format.ts";
+import { Version } from "../common/version.tsx";
+import { Images } from "./images.tsx";
+import { needsRevisionId } from "./wording.ts";
 
-/**
- * The ID is shown too, because messages use it and because revisions can share a commit. With `step`, its images and chart come first.
- * With `current`, those that run in that step do.
- */
+/** With `step`, it also lists the images and the chart. With `current`, it lists those that run in that step. */
 export function Revision(
   { set, id, step = 0, current }: { set: ReleaseSet; id: string; step?: number; current?: StepStatus },
 ): JSX.Element {
-  const { version, subject, author } = summarizeRevision(set, id);
-  const versions = current ? formatRunningVersions(set, current) : formatStepVersions(set, step, id);
-  const commit = listShownSources(getRevision(set, id)).find(({ kind }) => kind === "GitRepository")?.revision?.split(
-    ":",
-  ).at(-1);
-  const name = <code class="version">{version || id}</code>;
+  const { namespace = "" } = set.metadata;
+  const { subject, author } = summarizeRevision(set, id);
+  const named = listShownSources(getRevision(set, id)).filter(({ revision }) => revision);
+  // Several sources can be at one commit.
+  const sources = [...new Map(named.map((source) => [formatVersion(source.revision!), source]))];
+  const details = [author && `by ${author}`, needsRevisionId(set, id) && `revision ${id}`].filter(Boolean).join(" · ");
   return (
     <div class="revision">
-      {versions && <strong class="message">{versions}</strong>}
       <div>
-        {commit
-          ? <a href={commitHref(commit, set.metadata.namespace)} title="Show where this commit is">{name}</a>
-          : name} <bdi title={subject}>{subject}</bdi>
+        {sources.map(([key, { kind, name, revision, namespace: own = namespace }]) => (
+          <Fragment key={key}>
+            <Version
+              revision={revision}
+              namespace={namespace}
+              repository={kind === "GitRepository" ? { namespace: own, name } : undefined}
+            />
+            {" "}
+          </Fragment>
+        ))}
+        <bdi>{subject}</bdi>
       </div>
-      {version && (
-        <div class="muted small">
-          {author && (
-            <>
-              <bdi>{author}</bdi>
-              {" · "}
-            </>
-          )}revision {id}
-        </div>
-      )}
+      {details && <bdi class="muted small">{details}</bdi>}
+      <Images {...current ? readRunningVersions(set, current) : { running: listStepVersions(set, step, id) }} />
     </div>
   );
 }

@@ -48,7 +48,7 @@ function sync(set: ReleaseSet): Action {
     access: getAccess(set, "create", "sync"),
     basis: listSteps(set).map(({ failedRevision }) => failedRevision),
     preview: () => ({
-      summary: "Fetches the sources now. A new revision goes through the steps and their approvals. " +
+      summary: "Fetches the sources now. A new version goes through the steps and their approvals. " +
         "Without one, it retries what has failed.",
     }),
     body: () => ({}),

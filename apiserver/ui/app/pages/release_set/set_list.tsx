@@ -1,34 +1,52 @@
 /** The list of ReleaseSets. @module */
-import { useCallback, useMemo } from "preact/hooks";
-import { findApplications, SET_LABEL, useFleetReleases } from "../../fleet/applications.ts";
-import { ApplicationBadge, describeApplication } from "./application_state.tsx";
 import type { JSX } from "preact";
-import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
-import { formatSetHeadline, formatSetVersions, OVERALL_STATES } from "../../../../../shared/api/state/mod.ts";
+import { useCallback, useMemo } from "preact/hooks";
+import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import {
+  formatSetVersions,
+  listStepClusters,
+  listSteps,
+  OVERALL_STATES,
+  readSetHeadline,
+} from "../../../../../shared/api/state/mod.ts";
 import { useList, useStale } from "../../api/hooks.ts";
 import { RELEASE_SETS } from "../../api/resources.ts";
 import { type Column, PageHeader } from "../../components/mod.ts";
+import { findApplications, SET_LABEL, useFleetReleases } from "../../fleet/applications.ts";
+import type { FleetApplication } from "../../fleet/model.ts";
 import { useNamespace } from "../../namespace.ts";
+import { objectHref, withQuery } from "../../router.ts";
+import { ActionLink } from "../actions/action_bar.tsx";
+import { findCondition } from "../common/conditions.tsx";
+import { formatCount } from "../common/format.ts";
 import { ObjectList } from "../common/object_list.tsx";
+import { ApplicationBadge, describeApplication } from "./application_state.tsx";
 import { ClusterBar } from "./cluster_bar.tsx";
+import { Revision } from "./revision.tsx";
+import { listSetActions } from "./set_actions.ts";
 import { StaleBanner } from "./stale_banner.tsx";
+import { formatStepName } from "./steps.ts";
+
+const AWAITING = "Awaiting approval";
 
 const COLUMNS: Column<ReleaseSet>[] = [
   {
     title: "Version",
     width: "17%",
     isSecondary: true,
-    cell: (set) => <code title={formatSetVersions(set)}>{formatSetVersions(set)}</code>,
+    sortBy: formatSetVersions,
+    cell: (set) => <code class="set-versions" title={formatSetVersions(set)}>{formatSetVersions(set)}</code>,
   },
   {
     title: "Clusters",
-    width: "15rem",
+    width: "10rem",
     isSecondary: true,
+    sortBy: ({ status }) => status?.clusters?.total ?? 0,
     cell: ({ status }) =>
       status?.clusters && (
-        <div class="inline-progress">
-          <ClusterBar status={status} />
+        <div class="step-progress small">
           {status.clusters.succeeded} of {status.clusters.total} succeeded
+          <ClusterBar status={status} />
         </div>
       ),
   },
@@ -42,27 +60,97 @@ export function ReleaseSetsPage(): JSX.Element {
     () => new Map(findApplications(releases.data ?? [], sets.data ?? []).map((one) => [one.set, one])),
     [sets.data, releases.data],
   );
-  const rankOf = useCallback((set: ReleaseSet): number => OVERALL_STATES.indexOf(applications.get(set)!.state), [
-    applications,
-  ]);
+  // Within a state, what needs a user comes first.
+  const rankOf = useCallback(
+    (set: ReleaseSet): number =>
+      OVERALL_STATES.indexOf(applications.get(set)!.state) * 2 + Number(!awaitsApproval(set)),
+    [applications],
+  );
+  const statesOf = useCallback(
+    (set: ReleaseSet): string[] => [...awaitsApproval(set) ? [AWAITING] : [], applications.get(set)!.state],
+    [applications],
+  );
   const columns: Column<ReleaseSet>[] = [
-    { title: "State", width: "7rem", cell: (set) => releases.data && <ApplicationBadge {...applications.get(set)!} /> },
-    ...COLUMNS,
     {
-      title: "Status",
-      isSecondary: true,
-      cell: (set) => (
-        <span class="muted" title={formatSetHeadline(set)}>{describeApplication(applications.get(set)!)}</span>
-      ),
+      title: "State",
+      width: "7rem",
+      sortBy: rankOf,
+      cell: (set) => releases.data && <ApplicationBadge {...applications.get(set)!} />,
     },
+    { title: "Status", cell: (set) => <Status {...applications.get(set)!} /> },
+    ...COLUMNS,
   ];
+  const awaiting = sets.data?.filter(awaitsApproval).length;
   return (
     <>
-      <PageHeader title="ReleaseSets" subtitle="Rollouts across many clusters" />
+      <PageHeader title="ReleaseSets" subtitle="Rollouts across many clusters">
+        {!!awaiting && <a class="button" href={withQuery({ state: AWAITING })}>{awaiting} awaiting approval</a>}
+      </PageHeader>
       <StaleBanner namespace={namespace} />
-      <ObjectList label="ReleaseSets" value={sets} resourceOf={() => RELEASE_SETS} columns={columns} rankOf={rankOf}>
-        A ReleaseSet rolls out one application to many clusters in steps.
-      </ObjectList>
+      <div class="stack set-list">
+        <ObjectList
+          wraps
+          label="ReleaseSets"
+          value={sets}
+          resourceOf={() => RELEASE_SETS}
+          columns={columns}
+          rankOf={rankOf}
+          statesOf={statesOf}
+          clustersOf={(set) => listStepClusters(set)}
+        >
+          A ReleaseSet rolls out one application to many clusters in steps. Commit one to Git, or choose another
+          namespace.
+        </ObjectList>
+      </div>
+    </>
+  );
+}
+
+function listAwaitingSteps(set: ReleaseSet): StepStatus[] {
+  return listSteps(set).filter(({ state, nextRevision }) => state === "WaitingForApproval" && nextRevision);
+}
+
+function countBlockedDeletions(set: ReleaseSet): number {
+  return findCondition(set, "DeletionBlocked") ? set.status?.unmatched?.count ?? 0 : 0;
+}
+
+function awaitsApproval(set: ReleaseSet): boolean {
+  return listAwaitingSteps(set).length > 0 || countBlockedDeletions(set) > 0;
+}
+
+/** Names each open approval, also if something more urgent decides the state. */
+function Status(application: FleetApplication): JSX.Element {
+  const set = application.set!;
+  const steps = listAwaitingSteps(set);
+  const deletions = countBlockedDeletions(set);
+  const isOnlyApproval = application.state === "Waiting" && steps.includes(readSetHeadline(set).step!);
+  const text = describeApplication(application);
+  const actions = awaitsApproval(set) ? listSetActions(set, Date.now()) : [];
+  function review(id: string): JSX.Element | undefined {
+    const action = actions.find((action) => action.id === id);
+    const page = objectHref(RELEASE_SETS, set.metadata.namespace!, set.metadata.name);
+    return action && <ActionLink page={page} action={action} label="Review" />;
+  }
+  return (
+    <>
+      {!isOnlyApproval && <span class="muted" title={text}>{text}</span>}
+      {steps.map((step) => (
+        <div key={step.step} class="open-approval">
+          <div>
+            <strong>
+              <bdi>{formatStepName(set, step)}</bdi> waits for approval
+            </strong>{" "}
+            <Revision set={set} id={step.nextRevision!} />
+          </div>
+          {review(`approve/${step.step}/${step.nextRevision}`)}
+        </div>
+      ))}
+      {deletions > 0 && (
+        <div class="open-approval">
+          <strong>Deleting {formatCount(deletions, "Release")} waits for approval</strong>
+          {review("deletion")}
+        </div>
+      )}
     </>
   );
 }

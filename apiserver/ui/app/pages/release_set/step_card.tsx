@@ -1,25 +1,30 @@
-/** Shows one step of a ReleaseSet: its revision, what it waits for, and its actions. @module */
+/** Shows one step of a ReleaseSet: its version, its clusters, what it waits for, and its actions. @module */
 import type { JSX } from "preact";
-import type { CheckStatus, Cluster, ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import type { Cluster, ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
   describeStep,
   formatStepState,
   getFinalStep,
   listActivePins,
+  listShownSteps,
+  listStepClusters,
   parseStepNotes,
   readFreeze,
   readSetHeadline,
   type StepPin,
-  summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
 import { formatNames } from "../../../../../shared/base/format/mod.ts";
 import { Badge, conditionTone, type Tone } from "../../components/mod.ts";
 import { ActionButtons } from "../actions/action_bar.tsx";
+import { formatReason } from "../common/format.ts";
 import { Bar, Fields } from "../common/layout.tsx";
 import { formatDuration, Time, useNow } from "../../components/time.tsx";
+import { Checks } from "./checks.tsx";
 import { Revision } from "./revision.tsx";
 import { selectActions, type SetAction } from "./set_action.ts";
 import { describeSelection, formatClusterNames, formatStepName } from "./steps.ts";
+import { type ReleasesByCluster, StepClusters } from "./step_clusters.tsx";
+import { rewordMessage } from "./wording.ts";
 
 interface StepProps {
   set: ReleaseSet;
@@ -31,20 +36,19 @@ export function getStepTone({ state, reason }: StepStatus): Tone {
   return conditionTone("RolloutSucceeded", { status, reason: reason ?? state });
 }
 
-/** `clusters` needs to contain only the Clusters that have a freeze. */
-export function StepCard(
-  { set, step, actions, clusters }: StepProps & { actions: SetAction[]; clusters: Cluster[] },
-): JSX.Element {
-  const spec = set.spec.strategy.steps?.[step.step - 1];
+interface StepCardProps extends StepProps {
+  actions: SetAction[];
+  /** It needs to contain only the Clusters that have a freeze. */
+  clusters: Cluster[];
+  releases: ReleasesByCluster;
+}
+
+/** The card's children are the rows of the pipeline's grid, so that they line up across the steps. */
+export function StepCard({ set, step, actions, clusters, releases }: StepCardProps): JSX.Element {
   const tone = getStepTone(step);
-  const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
-  const { state, revision, nextRevision, failedRevision, clusterNames = [], ownClusters = step.clusters } = step;
-  // The counts of the status include the clusters that the step shares with earlier ones.
-  const total = Math.min(ownClusters || step.clusters, step.clusters);
-  const updated = Math.max(0, total - Math.max(0, step.clusters - step.updated));
+  const { state, revision } = step;
   const isActive = state !== "Done" && state !== "Pending";
-  const message = describeState(set, step);
-  const selection = step.step === getFinalStep(set) ? "" : describeSelection(set, step.step);
+  const own = new Set(clusters.length > 0 ? listStepClusters(set, step.step) : []);
   return (
     <div
       class={`step-card tone-${tone} ${isActive ? "active" : ""}`}
@@ -55,12 +59,41 @@ export function StepCard(
         <h2>
           <span class="step-number">{step.step}</span> <bdi>{formatStepName(set, step)}</bdi>
         </h2>
-        <Badge tone={tone}>{formatStepState(step)}</Badge>
+        <Badge tone={tone}>{formatReason(formatStepState(step))}</Badge>
       </div>
-      {revision ? <Revision set={set} id={revision} current={step} /> : <p class="muted">No revision yet</p>}
+      <div class="step-part">
+        {revision ? <Revision set={set} id={revision} current={step} /> : <p class="muted">No version yet</p>}
+      </div>
+      <div class="step-part">
+        <StepClusters set={set} step={step} releases={releases} />
+      </div>
+      <div class="step-part">
+        <StepWait set={set} step={step} />
+        <FreezeNote clusters={clusters.filter(({ metadata }) => own.has(metadata.name))} />
+        <div class="toolbar step-actions">
+          <ActionButtons actions={selectActions(actions, `step/${step.step}`)} />
+        </div>
+        <Checks set={set} step={step} actions={actions} />
+        <StepFacts set={set} step={step} />
+      </div>
+    </div>
+  );
+}
+
+/** Says what the step does or waits for. */
+function StepWait({ set, step }: StepProps): JSX.Element {
+  const tone = getStepTone(step);
+  const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
+  const { state, nextRevision, failedRevision, ownClusters = step.clusters } = step;
+  // The counts of the status include the clusters that the step shares with earlier ones.
+  const total = Math.min(ownClusters || step.clusters, step.clusters);
+  const updated = Math.max(0, total - Math.max(0, step.clusters - step.updated));
+  const message = describeState(set, step);
+  return (
+    <>
       {nextRevision && (
         <div class={`step-note tone-${tone}`}>
-          <h3>Next</h3>
+          <h3>{state === "WaitingForApproval" ? "Needs approval to deploy" : "Next"}</h3>
           <Revision set={set} id={nextRevision} />
         </div>
       )}
@@ -83,40 +116,40 @@ export function StepCard(
           <p class="message">{step.tolerated}</p>
         </div>
       )}
-      <FreezeNote clusters={clusters.filter(({ metadata }) => clusterNames.includes(metadata.name))} />
-      {message && <StepMessage set={set} step={step} text={message} />}
+      {message && <StepMessage set={set} step={step} text={rewordMessage(set, message)} />}
       {state === "Progressing" && (
         <Progress tone={tone} done={updated} total={total}>
           {`${updated} of ${total} updated`}
         </Progress>
       )}
       <SoakProgress set={set} step={step} />
-      <Checks set={set} step={step} actions={actions} />
-      <Fields
-        values={{
-          Clusters: ownClusters > 0 ? formatClusterNames(clusterNames, ownClusters) : "None of its own",
-          Behind: state !== "Progressing" && step.outdated &&
-            formatNames(step.outdated.releases, 5, step.outdated.count),
-          Selects: (spec?.clusters?.selector || ownClusters === 0) && selection,
-          "Up to": spec?.upTo !== "100%" && spec?.upTo,
-          Soak: state !== "Soaking" && spec?.soak,
-          Windows: spec?.windows &&
-            (spec.windows.map((one) => `${one.schedule} for ${one.duration} (${one.timeZone})`).join("; ") ||
-              "Always open"),
-          Approval: step.approvedBy
-            ? (
-              <>
-                By <bdi>{step.approvedBy}</bdi> <Time at={step.approvedAt} />
-              </>
-            )
-            : spec?.approval === "Required" && "Required",
-          Finished: step.finishedAt && <Time at={step.finishedAt} />,
-        }}
-      />
-      <div class="toolbar step-actions">
-        <ActionButtons actions={selectActions(actions, `step/${step.step}`)} />
-      </div>
-    </div>
+    </>
+  );
+}
+
+function StepFacts({ set, step }: StepProps): JSX.Element {
+  const spec = set.spec.strategy.steps?.[step.step - 1];
+  const { state, ownClusters, outdated, approvedBy } = step;
+  const selection = step.step === getFinalStep(set) ? "" : describeSelection(set, step.step);
+  const facts = {
+    Behind: state !== "Progressing" && outdated && formatNames(outdated.releases, 5, outdated.count),
+    Selects: (spec?.clusters?.selector || ownClusters === 0) && selection,
+    "Up to": spec?.upTo !== "100%" && spec?.upTo,
+    Soak: state !== "Soaking" && spec?.soak,
+    Windows: spec?.windows &&
+      (spec.windows.map((one) => `${one.schedule} for ${one.duration} (${one.timeZone})`).join("; ") || "Always open"),
+    Approval: !approvedBy && state !== "WaitingForApproval" && spec?.approval === "Required" && "Required",
+    Finished: step.finishedAt && <Time at={step.finishedAt} />,
+  };
+  return (
+    <>
+      {approvedBy && (
+        <p class="muted small">
+          Approved by <bdi>{approvedBy}</bdi> <Time at={step.approvedAt} />
+        </p>
+      )}
+      <Fields values={facts} />
+    </>
   );
 }
 
@@ -126,7 +159,7 @@ function StepMessage({ set, step, text }: StepProps & { text: string }): JSX.Ele
   const paragraph = <p class="message step-message">{text}</p>;
   if (headline.step !== step || !headline.cause) return paragraph;
   return (
-    <details>
+    <details class="fold">
       <summary>Details</summary>
       {paragraph}
     </details>
@@ -134,11 +167,14 @@ function StepMessage({ set, step, text }: StepProps & { text: string }): JSX.Ele
 }
 
 /** Returns the step's message, unless the other parts of the card already contain it. */
-function describeState({ status }: ReleaseSet, { step, state, message }: StepStatus): string | undefined {
+function describeState(set: ReleaseSet, { step, state, message, soakEndsAt }: StepStatus): string | undefined {
   // The first sentence only repeats the state.
-  if (state === "WaitingForApproval" || state === "Soaking") return parseStepNotes(message);
-  if (state === "Pending") return `Waiting for the earlier steps${message ? `. ${message}` : ""}`;
-  const isDeployed = status?.history?.findLast((entry) => entry.step === step)?.result === "Deployed";
+  if (state === "WaitingForApproval" || (state === "Soaking" && soakEndsAt)) return parseStepNotes(message);
+  if (state === "Pending") {
+    const previous = listShownSteps(set).findLast((other) => other.step < step);
+    return `Waits for ${previous ? formatStepName(set, previous) : "a version"}${message ? `. ${message}` : ""}`;
+  }
+  const isDeployed = set.status?.history?.findLast((entry) => entry.step === step)?.result === "Deployed";
   return state === "Pinned" && isDeployed ? undefined : message;
 }
 
@@ -206,56 +242,5 @@ function FreezeNote({ clusters }: { clusters: Cluster[] }): JSX.Element {
         );
       })}
     </>
-  );
-}
-
-const TONES: Record<CheckStatus["state"], Tone> = {
-  Pending: "progress",
-  Passed: "ok",
-  Failed: "bad",
-  NoData: "warn",
-  Error: "warn",
-  Waived: "paused",
-};
-
-export function Checks(
-  { set, step, actions }: { set: ReleaseSet; step: StepStatus; actions: SetAction[] },
-): JSX.Element | null {
-  const checks = set.spec.strategy.steps?.[step.step - 1]?.checks;
-  if (!checks?.length) return null;
-  return (
-    <ul class="checks" aria-label="Checks">
-      {checks.map(({ name, when, pass, prometheus }) => {
-        const result = step.checks?.find((check) => check.name === name);
-        const query = result?.query ?? prometheus?.query;
-        const other = result && result.revision !== step.revision ? result.revision : undefined;
-        return (
-          <li key={name}>
-            <details open={["Failed", "NoData", "Error"].includes(result?.state ?? "")}>
-              <summary>
-                <strong>{name}</strong>{" "}
-                <Badge tone={result ? TONES[result.state] : "unknown"}>{result?.state ?? "Not run"}</Badge>
-                {other && <span class="muted">{` for ${summarizeRevision(set, other).version || other}`}</span>}
-                {result?.worstValue && (
-                  <span class="worst">
-                    Worst value <strong>{result.worstValue}</strong>
-                  </span>
-                )}
-              </summary>
-              {result?.message && <p class="message">{result.message}</p>}
-              <Fields
-                values={{
-                  "Passes if": <code>{pass}</code>,
-                  Cluster: result?.cluster,
-                  Runs: when === "Before" && "Before the step",
-                }}
-              />
-              {query && <code class="query">{query}</code>}
-              <ActionButtons actions={selectActions(actions, `check/${step.step}/${name}`)} />
-            </details>
-          </li>
-        );
-      })}
-    </ul>
   );
 }

@@ -1,0 +1,37 @@
+/** Lists the images and the chart of a step. @module */
+import type { JSX } from "preact";
+import { MAX_STEP_VERSIONS, type VersionChange } from "../../../../../shared/api/state/mod.ts";
+
+const SHOWN = 2;
+
+export function Images({ running, rollout }: VersionChange): JSX.Element {
+  return (
+    <>
+      <ImageList items={running} />
+      {rollout && (
+        <>
+          <div class="muted small capitalized">{rollout.phase}:</div>
+          <ImageList items={rollout.items} />
+        </>
+      )}
+    </>
+  );
+}
+
+function ImageList({ items }: { items: string[] }): JSX.Element {
+  const lines = items.map((item) => <code key={item} class="step-image">{item}</code>);
+  if (items.length <= SHOWN + 1) return <>{lines}</>;
+  const isCapped = items.length >= MAX_STEP_VERSIONS;
+  return (
+    <>
+      {lines.slice(0, SHOWN)}
+      <details class="fold">
+        <summary>{isCapped && "At least "}{items.length - SHOWN} more</summary>
+        {lines.slice(SHOWN)}
+        {isCapped && (
+          <p class="muted">Only {items.length} are recorded. An approval or a rollback lists all that it changes.</p>
+        )}
+      </details>
+    </>
+  );
+}
