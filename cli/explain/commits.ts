@@ -3,6 +3,7 @@ import { isHash, parseCommit, type Release, RELEASES } from "../../shared/api/mo
 import {
   type CommitAnswer,
   type CommitApplication,
+  type CommitClusters,
   type CommitRange,
   type CommitReport,
   describeCommit,
@@ -12,6 +13,7 @@ import {
   describePlacement,
   formatRevert,
   needsRevert,
+  readPlacementTimes,
 } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
@@ -72,6 +74,7 @@ export function formatCommitReport(report: CommitReport, flag: NamespaceFlag): s
       describeOtherBranch(other) +
       (other.commit ? ` For its result there, use --revision ${describeCommit({ sha: other.commit.sha })}` : "")
     ),
+    report.revertedBy && `It is already reverted by ${describeCommit(report.revertedBy)}.`,
     needsRevert(report) &&
     `To undo only this commit, run "${formatRevert(report)}" and push.`,
     omitted > 0 && `It changes ${formatCount(omitted, "more application")}.`,
@@ -86,24 +89,28 @@ function formatApplication(
   { namespace, name, title, state, message, next, undo, clusters }: CommitApplication,
   flag: NamespaceFlag,
 ): string {
-  const places = clusters.map((
-    { stepName, names, count, state, since, version, laterCommit, problem, awaitsRollback },
-  ) => [
-    `  ${stepName && stepName !== names.join() ? `${stepName}: ` : ""}${formatNames(names, 3, count)}`,
-    describePlacement({ state, laterCommit, awaitsRollback }) + (since ? ` since ${since}` : ""),
-    [
-      version && `runs ${version}`,
-      laterCommit && `${state === "Reverted" ? "reverted by" : "at the later commit"} ${describeCommit(laterCommit)}`,
-      problem && state !== "Failed" && `failing: ${problem}`,
-    ].filter(Boolean).join(", "),
-  ]);
   const commands = Object.entries({ Next: next, Undo: undo }).flatMap(([title, one]) =>
     one ? listStepRows({ ...one, command: one.command + flag(one.namespace ?? namespace) }, `  ${title}: `) : []
   );
   const subject = !flag(namespace) ? title ?? name : title ? `${title} (${namespace})` : `${namespace}/${name}`;
-  return [[[`${subject}: ${state}`]], places, [[`  ${message}`]], commands].map(
+  return [[[`${subject}: ${state}`]], clusters.map(formatClusters), [[`  ${message}`]], commands].map(
     formatRows,
   ).filter(Boolean).join("\n");
+}
+
+function formatClusters(clusters: CommitClusters): string[] {
+  const { stepName, names, count, state, version, laterCommit, problem } = clusters;
+  const { since, firstDeployedAt } = readPlacementTimes(clusters);
+  return [
+    `  ${stepName && stepName !== names.join() ? `${stepName}: ` : ""}${formatNames(names, 3, count)}`,
+    describePlacement(clusters) + (since ? ` since ${since}` : ""),
+    [
+      version && `runs ${version}`,
+      laterCommit && `${state === "Reverted" ? "reverted by" : "at the later commit"} ${describeCommit(laterCommit)}`,
+      firstDeployedAt && `first deployed ${firstDeployedAt}`,
+      problem && state !== "Failed" && `failing: ${problem}`,
+    ].filter(Boolean).join(", "),
+  ];
 }
 
 /** Reads the application's commits between two revisions. No request depends on them, so a failure is only a warning. */

@@ -48,9 +48,12 @@ export interface CommitClusters {
   names: string[];
   count: number;
   state: Placement;
+  /** When they reached the state. For `Deployed`, it is when they got this commit, whatever they run now. */
   since?: string | undefined;
   /** The later commit to the application that they run, which includes this one. For `Reverted`, it is the revert. */
   laterCommit?: CommitInfo | undefined;
+  /** For `Deployed`, when they got `laterCommit`. It is unset if that commit needed no rollout there. */
+  laterSince?: string | undefined;
   /** The chart and the images that they have now. */
   version: string;
   /** Whether a rollback that removes the commit is requested, but has not started on them. */
@@ -79,6 +82,10 @@ export interface CommitApplication {
 }
 
 export interface CommitReport extends CommitInfo {
+  /** A GitRepository that has the commit. */
+  repository?: { namespace: string; name: string } | undefined;
+  /** The later commit of the branch that reverts it, whether or not a cluster has that yet. */
+  revertedBy?: CommitInfo | undefined;
   /** The most urgent first. */
   applications: CommitApplication[];
   omitted: number;
@@ -144,6 +151,14 @@ export function describePlacement(
   return awaitsRollback ? `${text} (rollback waits)` : text;
 }
 
+/** Returns the time that belongs to {@link describePlacement}, and that of the commit's own rollout if it is another. */
+export function readPlacementTimes(
+  { state, laterCommit, since, laterSince }: CommitClusters,
+): { since: string | undefined; firstDeployedAt?: string | undefined } {
+  if (state !== "Deployed" || !laterCommit) return { since };
+  return { since: laterSince, firstDeployedAt: since === laterSince ? undefined : since };
+}
+
 export function formatRevert({ sha, mainline }: CommitInfo): string {
   return `git revert ${mainline ? `-m ${mainline} ` : ""}${describeCommit({ sha })}`;
 }
@@ -153,6 +168,10 @@ export function describeCommits({ commits, omitted }: CommitRange): string[] {
 }
 
 /** Whether a user may want to undo the commit in an application where no rollback does just that. */
-export function needsRevert({ applications }: CommitReport): boolean {
-  return applications.some(({ state, undo }) => !undo && ["Deployed", "Removed", "Waiting", "Failed"].includes(state));
+export function needsRevert({ applications, revertedBy }: CommitReport): boolean {
+  return !revertedBy &&
+    applications.some(({ state, undo, clusters }) =>
+      !undo && ["Deployed", "Removed", "Waiting", "Failed"].includes(state) &&
+      !clusters.some(({ state }) => state === "Reverted")
+    );
 }

@@ -7,6 +7,7 @@ import {
   type CommitApplication,
   type CommitClusters,
   type CommitInfo,
+  type CommitReport,
   describeCommit,
   describeDeployer,
   explainHolds,
@@ -104,9 +105,16 @@ export async function readCommitReport(client: KubeClient, query: ReportQuery): 
     branches.getOrInsert(digestFollowedRef(branch.repository), branch);
   }
   const found = new Map<string, CommitApplication>();
-  let commit: CommitInfo | undefined;
+  let commit: Pick<CommitReport, keyof CommitInfo | "repository" | "revertedBy"> | undefined;
   for (const first of branches.values()) {
-    commit = toCommitInfo(first, first.findAge(query.revision)!);
+    const age = first.findAge(query.revision)!;
+    const revert = first.findRevert(age, 0);
+    const { namespace = "", name } = first.repository.metadata;
+    commit = {
+      ...toCommitInfo(first, age),
+      repository: { namespace, name },
+      ...revert !== undefined && { revertedBy: toCommitInfo(first, revert) },
+    };
     // Each application is judged by the GitRepository that it reads, if that has the commit.
     const groups = Map.groupBy(roots, (root) => {
       const own = ownBranches.get(view.findSet(root) ?? root);

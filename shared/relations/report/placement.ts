@@ -4,6 +4,7 @@ import {
   findRenderAttempt,
   findRevisionAttempt,
   isFailedResult,
+  listAttempts,
   readStartTime,
 } from "../../api/history/mod.ts";
 import { getRestoreState, isHubOnly, type Release } from "../../api/mod.ts";
@@ -27,7 +28,7 @@ import {
 import { formatList } from "../../base/format/mod.ts";
 import { rfc3339 } from "../../base/runtime/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { findNewestAge } from "../attempts.ts";
+import { findLastAge, findNewestAge } from "../attempts.ts";
 import { deploysCommits } from "../branch_inputs.ts";
 import { usesObject } from "../changed.ts";
 import { type Carrier, findCarrier } from "../results/carrier.ts";
@@ -40,7 +41,7 @@ import { toCommitInfo } from "./commit_range.ts";
 
 const MAX_NAMES = 10;
 
-type Place = Pick<CommitClusters, "state" | "since" | "laterCommit">;
+type Place = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince">;
 
 /** @param getResult returns the result of the commit in the set, or in a Release that gets it without a set's steps */
 export function listPlacements(
@@ -85,6 +86,7 @@ export function listPlacements(
       names: names.slice(0, MAX_NAMES),
       count: names.length,
       since: group.flatMap(({ since }) => since ?? []).sort().at(-1),
+      laterSince: group.flatMap(({ laterSince }) => laterSince ?? []).sort().at(-1),
       version: formatList([...new Set(group.flatMap(({ version }) => version || []))], 2),
     };
   }).sort((a, b) => (a.step ?? 0) - (b.step ?? 0));
@@ -148,18 +150,29 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
       scope.changes!.concerns(release, age)
     );
   const laterCommit = later === undefined ? undefined : toCommitInfo(branch, later);
+  const laterSince = later === undefined ? undefined : findArrival(scope, release, later);
   const before = entry && history[history.indexOf(entry) - 1];
   if (
     revert !== undefined ||
     (laterCommit && before && before.renderRef === last!.renderRef && entry.renderRef !== before.renderRef)
   ) {
-    return { state: "Reverted", since: last?.startedAt, laterCommit };
+    return { state: "Reverted", since: laterSince, laterCommit };
   }
   if (!attempt || findNewestAge(branch, attempt.first) > scope.age!) return { state: "Unchanged" };
   if (entry?.isSettling && passed?.result !== "Succeeded") {
     return { state: "RollingOut", since: entry.startedAt, laterCommit };
   }
-  return { state: "Deployed", since: entry?.finishedAt ?? rfc3339(readStartTime(attempt)), laterCommit };
+  return { state: "Deployed", since: entry?.finishedAt ?? rfc3339(readStartTime(attempt)), laterCommit, laterSince };
+}
+
+/** Returns when the first successful rollout with a commit finished, unless that commit needed no rollout. */
+function findArrival({ changes }: CommitScope, release: Release, age: number): string | undefined {
+  const { branch } = changes!;
+  const attempt = listAttempts(release).find((one) =>
+    one.results[0] === "Succeeded" && findLastAge(branch, one) <= age
+  );
+  if (!attempt?.id || findNewestAge(branch, attempt.first) > age) return undefined;
+  return findAttemptEntry(release.status?.history, attempt)?.finishedAt ?? rfc3339(readStartTime(attempt));
 }
 
 /** Whether a pin of the Release, of its step or of its parent selects a version from before the commit. */

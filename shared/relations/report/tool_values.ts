@@ -33,7 +33,7 @@ interface Change extends ChangedValues {
 }
 
 /** A result without a message waits for the Release itself, whose state has the cause. */
-type Result = Pick<CommitClusters, "state" | "since" | "laterCommit"> & { message?: string };
+type Result = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince"> & { message?: string };
 
 /** @param explain returns why a Release does not roll out */
 export async function listValueReaders(
@@ -143,7 +143,13 @@ function readResult(scope: CommitScope, reader: Release, change: Change): Result
     if (presence.state) return { state: presence.state, since: presence.since, message: "" };
     const laterCommit = isLater(succeeded) && later!.age < Infinity ? toCommitInfo(branch, later!.age) : undefined;
     const state = succeeded.isSettling ? "RollingOut" : "Deployed";
-    return { state, since: succeeded.finishedAt, laterCommit, message: "" };
+    return {
+      state,
+      since: succeeded.finishedAt,
+      laterCommit,
+      laterSince: laterCommit && succeeded.finishedAt,
+      message: "",
+    };
   }
   if (applied?.status === "False" && isLastChange) return fail(applied.message);
   if (rollout?.result === "Progressing") return { state: "RollingOut", since: rollout.startedAt };

@@ -109,9 +109,47 @@ testShop("a revert counts only on the clusters that have it, also after other co
   const other = { "cart/kustomization.yaml": "{resources: [all.yaml], commonAnnotations: {a: b}}" };
   await shop.push(other, { ...image("cart", "1"), ...other });
   await expectPlaces(fleet, bad, "cart Deployed: Reverted+ Deployed");
+  assert.match(await shop.run(`status --revision ${bad}`), /\nIt is already reverted by \w{7}\b/);
   await fleet.approve("cart");
   await expectPlaces(fleet, bad, "cart Reverted: Reverted+ Reverted+");
   await shop.expect("cart/app", "1 1");
+});
+
+testShop("a commit that is included or reverted has the time of that event, and no advice to revert it again", {
+  ...child("blog", inOwnNamespace("blog")),
+  ...folder("blog", "1"),
+}, async (shop, fleet) => {
+  /** Returns the commit with the time at which it was deployed. */
+  async function deploy(files: Record<string, string>): Promise<[string, string]> {
+    await fleet.run(60);
+    const [commit] = await shop.push(files);
+    await expectPlaces(fleet, commit, "blog Deployed: Deployed");
+    return [commit!, /deployed since (\S+)/.exec(await shop.run(`status --revision ${commit}`))![1]!];
+  }
+  const annotate = (value: string) => ({
+    "blog/kustomization.yaml": `{resources: [all.yaml], commonAnnotations: {a: ${value}}}`,
+  });
+  const [own, ownTime] = await deploy({ "blog/all.yaml": object("app", "2") });
+  const [later, laterTime] = await deploy(annotate("b"));
+  const included = await shop.run(`status --revision ${own}`);
+  const [revert, revertTime] = await deploy({ "blog/all.yaml": object("app", "1") });
+  await deploy(annotate("c"));
+  const reverted = await shop.run(`status --revision ${own}`);
+
+  const [broken] = await shop.push({ "blog/all.yaml": "a: [" });
+  await expectPlaces(fleet, broken, "blog Failed: Failed");
+  assert.match(await shop.run(`status --revision ${broken}`), /git revert/);
+  const [repair] = await shop.push({ "blog/all.yaml": object("app", "1") });
+  await shop.expectStatus(repair, "success");
+  const repaired = await shop.run(`status --revision ${broken}`);
+
+  assert.match(
+    included,
+    RegExp(`included in ${short(later)} since ${laterTime} .*first deployed ${ownTime}[^]*git revert`),
+  );
+  assert.match(reverted, RegExp(`reverted since ${revertTime} .*reverted by ${short(revert)}`));
+  assert.match(repaired, RegExp(`It is already reverted by ${short(repair)}`));
+  assert.doesNotMatch(reverted + repaired, /git revert/);
 });
 
 testShop("commits to manifests and to single Releases are located too", GATED, async (shop, fleet) => {
