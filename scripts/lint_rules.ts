@@ -29,6 +29,8 @@ const MESSAGE_READERS: Record<string, string[]> = {
   ],
   // These modules reproduce the messages of kube-apiserver, whose wording is fixed.
   "The API server": ["apiserver/generic/", "shared/kube/ssa/errors.ts"],
+  // This module only rewords and shortens a message for display. Nothing is decided from its result.
+  "Convoy, in the web UI": ["apiserver/ui/app/pages/common/phrases.ts"],
   // Each of these modules also formats the text that it parses.
   Convoy: [
     "shared/api/state/stored_text.ts",

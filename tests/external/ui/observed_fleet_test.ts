@@ -125,7 +125,7 @@ Deno.test("the Fleet page shows observed applications under their own names", (t
       assert.match(await list.innerText(), /search-api[^]*publisher[^]*web:41 → web:42 \(in Git\)[^]*Unconverted/);
       await checkAccessibility(page, "root-observed");
       await list.getByRole("link", { name: /^publisher/ }).click();
-      await page.getByRole("region", { name: "Version" }).getByText("web:41 -> web:42 (in Git)").waitFor();
+      await page.getByRole("region", { name: "Version" }).getByText("web:41 → web:42 (in Git)").waitFor();
       await checkAccessibility(page, "release-observed");
       await page.goBack();
       await page.getByRole("link", { name: "Show all" }).click();

@@ -77,7 +77,7 @@ Deno.test("a user of one namespace gets only the permitted actions, and a page f
     const warning = '299 - "Healthy is stale: the health loop has no recent heartbeat"';
     await page.route("**/releases/shop", (route) => route.fulfill({ headers: { warning }, json: {} }));
     await page.getByRole("link", { name: "Overview" }).click();
-    await page.getByRole("region", { name: "Healthy" }).getByText("Stale, was Healthy").waitFor();
+    await page.getByRole("region", { name: "Health" }).getByText("Stale, was Healthy").waitFor();
     await checkAccessibility(page, "release-stale");
 
     await page.route("**/sync", (route) => route.abort());

@@ -86,7 +86,7 @@ Deno.test("the Release page explains a failure, and each action previews its cha
 
   await step("unpin requires another review if a commit arrives after the preview", async () => {
     await see(page, "was rolled back, but the source still has it");
-    await page.getByText("Pinned: Pinned to").getByRole("button", { name: "Unpin" }).waitFor();
+    await page.locator(".banner").getByText(/^Pinned to/).getByRole("button", { name: "Unpin" }).waitFor();
     await preview(page, "Unpin", /would keep waiting: .* was rolled back/);
     await system.repository.commit(web("shop:1.1"), "Fix the image");
     await see(page, "The object has changed since this preview.");
@@ -175,7 +175,7 @@ Deno.test("the Release page explains a failure, and each action previews its cha
 
   await step("pin with an expiry, and a mutation", async () => {
     await preview(page, "Pin", "Pins the Release to");
-    await page.getByRole("combobox", { name: /^Render/ }).selectOption(first!);
+    await page.getByRole("combobox", { name: /^Version/ }).selectOption(first!);
     await page.getByRole("combobox", { name: /^Expires/ }).selectOption("8");
     await see(page, "1 added");
     await checkAccessibility(page, "action-pin");

@@ -56,7 +56,7 @@ Deno.test("the Fleet page shows and filters flags, and lists a ReleaseSet that w
     assert.deepEqual(await page.locator("tbody a").allInnerTexts(), ["web-east"]);
     await checkAccessibility(page, "fleet-flags-list");
     await page.locator("tbody a").click();
-    await see(page, "Pinned: Pinned to v1 by ann");
+    await see(page, /^Pinned to v1 by ann/);
     await see(page, "Revision v2 is pending");
     await see(page, "replcas is not used");
     await checkAccessibility(page, "release-flags");
@@ -104,20 +104,25 @@ Deno.test("Resume, Fetch and a rollback from the history reach the cluster, and 
     await see(page, /^Ready$/);
   });
 
+  let changing = "";
   await step("Fetch brings a commit before the source's interval has passed", async () => {
     await open("gitrepositories/default/apps");
-    await commit("web:2");
+    changing = await commit("web:2");
     await fetchSource();
     await untilRunning("web:2");
   });
 
-  await step("after a commit to another directory, a dialog names the same revision as the list", async () => {
-    const head = await system.repository.commit({ "README.md": "text" });
-    await fetchSource();
-    await system.until("shop", ({ status }) => !!status?.source?.revision.endsWith(head), "the new revision");
-    await open("releases/default/shop");
-    await preview(page, "Sync", `Reapplies main@${head.slice(0, 7)}`);
-  });
+  await step(
+    "after a commit to another directory, the version keeps its name, and the page has the commit of the list",
+    async () => {
+      const head = await system.repository.commit({ "README.md": "text" });
+      await fetchSource();
+      await system.until("shop", ({ status }) => !!status?.source?.revision.endsWith(head), "the new revision");
+      await open("releases/default/shop");
+      await page.locator("dt:text-is('Unchanged up to') + dd").getByText(head.slice(0, 7)).waitFor();
+      await preview(page, "Sync", `Reapplies ${changing.slice(0, 7)} web:2`);
+    },
+  );
 
   await step(
     "the Fleet page has the cause of an unfinished rollout, and the earlier version as running",

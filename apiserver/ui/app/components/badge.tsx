@@ -1,5 +1,6 @@
 /** Shows a state as a shape, a word and a color. @module */
 import type { ComponentChildren, JSX } from "preact";
+import { formatMessage, formatReason } from "../pages/common/format.ts";
 import { Icon } from "./icon.tsx";
 
 export type Tone = "ok" | "bad" | "warn" | "progress" | "paused" | "unknown" | "stale";
@@ -41,7 +42,11 @@ export function conditionTone(type: string, condition: SignalCondition | undefin
 export function SignalBadge(
   { type, condition, stale }: { type: string; condition: SignalCondition | undefined; stale?: string | undefined },
 ): JSX.Element {
-  const text = condition?.reason ?? condition?.status ?? "Unknown";
+  const text = formatReason(condition?.reason ?? condition?.status ?? "Unknown");
   if (stale) return <Badge tone="stale" title={stale}>Stale, was {text}</Badge>;
-  return <Badge tone={conditionTone(type, condition)} title={condition?.message}>{text}</Badge>;
+  return (
+    <Badge tone={conditionTone(type, condition)} title={condition?.message && formatMessage(condition.message)}>
+      {text}
+    </Badge>
+  );
 }

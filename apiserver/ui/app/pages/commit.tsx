@@ -6,6 +6,7 @@ import {
   type CommitAnswer,
   type CommitApplication,
   type CommitClusters,
+  type CommitInfo,
   type CommitReport,
   describeKnownBranch,
   describeOtherBranch,
@@ -13,19 +14,23 @@ import {
   formatRevert,
   needsRevert,
   type Placement,
+  readPlacementTimes,
 } from "../../../../shared/api/state/mod.ts";
 import { type Loaded, useGet } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
-import { Await, Badge, Empty, PageHeader, type Tone } from "../components/mod.ts";
+import { Await, Badge, Empty, Icon, PageHeader, type Tone } from "../components/mod.ts";
 import { defaultNamespace, useNamespace } from "../namespace.ts";
-import { objectHref } from "../router.ts";
+import { objectHref, withQuery } from "../router.ts";
 import { useStore } from "../store.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
-import { formatCount } from "./common/format.ts";
+import { formatCount, formatReason } from "./common/format.ts";
 import { Time } from "../components/time.tsx";
 import { findRemedy, listSetActions } from "./release_set/set_actions.ts";
 import { formatClusterNames } from "./release_set/steps.ts";
-import { CommitLink } from "./common/commit_list.tsx";
+import { Toolbar, useShownApplications } from "./commit_filters.tsx";
+import { Banner } from "./common/layout.tsx";
+import { Message } from "./common/message.tsx";
+import { useCommitUrl, Version, type VersionProps } from "./common/version.tsx";
 
 const TONES: Record<Placement | "Superseded" | "Removed", Tone> = {
   Removed: "ok",
@@ -43,13 +48,17 @@ const TONES: Record<Placement | "Superseded" | "Removed", Tone> = {
   Stopped: "paused",
   Observed: "unknown",
 };
+
+type Source = Pick<VersionProps, "namespace" | "repository">;
+
 const POLL_MS = 3_000;
 /** An open page uses at most about a twentieth of the API server's time, however large the fleet is. */
 const PAUSE_FACTOR = 20;
 
 export function CommitPage({ sha }: { sha: string }): JSX.Element {
   const loaded = useReport(sha);
-  const { subject, author } = loaded.data?.report ?? {};
+  const { subject, author, repository, sha: fullSha } = loaded.data?.report ?? {};
+  const hostUrl = useCommitUrl(repository, fullSha);
   return (
     <>
       <PageHeader
@@ -59,12 +68,19 @@ export function CommitPage({ sha }: { sha: string }): JSX.Element {
             <bdi>{subject}</bdi> · <bdi>{author}</bdi>
           </>
         )}
-      />
+      >
+        {hostUrl && (
+          <a class="button" href={hostUrl} target="_blank" rel="noreferrer">
+            Open on {new URL(hostUrl).hostname} <Icon name="external" />
+          </a>
+        )}
+      </PageHeader>
       <Await value={loaded}>
         {({ report, branches = [] }) =>
           report
             ? (
               <>
+                <Revert {...report} />
                 <Applications {...report} />
                 <OtherBranches {...report} />
               </>
@@ -111,14 +127,41 @@ function useReport(revision: string): Loaded<CommitAnswer> {
   return name ? loaded : { data: list.data && {}, error: list.error };
 }
 
+function Commit({ commit: { sha, subject, author }, ...source }: { commit: CommitInfo } & Source): JSX.Element {
+  return <Version {...source} revision={sha} subject={subject} author={author} />;
+}
+
+function Revert({ revertedBy, repository }: CommitReport): JSX.Element | null {
+  const namespace = useNamespace();
+  if (!revertedBy) return null;
+  return (
+    <Banner tone="paused">
+      It is already reverted by <Commit commit={revertedBy} namespace={namespace} repository={repository} />
+    </Banner>
+  );
+}
+
 function Applications(report: CommitReport): JSX.Element {
   const { applications, omitted, isPartial } = report;
+  const shown = useShownApplications(applications);
   if (applications.length === 0) {
-    return <Empty title={`It changes no application${isPartial ? " that you may read" : ""}`} />;
+    return (
+      <Empty title={`It changes no application${isPartial ? " that you may read" : ""}`}>
+        Check that the changed files are below the path of an application.
+      </Empty>
+    );
   }
   return (
     <>
-      {applications.map((one) => <Application key={`${one.kind} ${one.namespace}/${one.name}`} {...one} />)}
+      {(applications.length > 1 || shown.length === 0) && <Toolbar applications={applications} count={shown.length} />}
+      {shown.map((one) => (
+        <Application key={`${one.kind} ${one.namespace}/${one.name}`} {...one} repository={report.repository} />
+      ))}
+      {shown.length === 0 && (
+        <Empty icon="search" title="No applications match">
+          <a href={withQuery({ q: "", state: "", cluster: "" })}>Clear the filters</a>
+        </Empty>
+      )}
       {needsRevert(report) && (
         <p class="muted">
           To undo only this commit, run <code>{formatRevert(report)}</code> and push.
@@ -129,7 +172,7 @@ function Applications(report: CommitReport): JSX.Element {
   );
 }
 
-function OtherBranches({ otherBranches = [] }: CommitReport): JSX.Element {
+function OtherBranches({ otherBranches = [], repository }: CommitReport): JSX.Element {
   const namespace = useNamespace();
   return (
     <>
@@ -137,7 +180,8 @@ function OtherBranches({ otherBranches = [] }: CommitReport): JSX.Element {
         <p key={`${other.branch} ${other.commit?.sha}`} class="muted">
           {describeOtherBranch(other)} {other.commit && (
             <>
-              For its result there, see <CommitLink sha={other.commit.sha} namespace={namespace} />.
+              For its result there, see{" "}
+              <Version revision={other.commit.sha} namespace={namespace} repository={repository} />.
             </>
           )}
         </p>
@@ -147,7 +191,7 @@ function OtherBranches({ otherBranches = [] }: CommitReport): JSX.Element {
 }
 
 function Application(
-  { kind, namespace, name, title, state, message, step, next, undo, clusters }: CommitApplication,
+  { kind, namespace, name, title, state, message, step, next, undo, clusters, repository }: CommitApplication & Source,
 ): JSX.Element {
   const page = objectHref(kind === "Release" ? RELEASES : RELEASE_SETS, namespace, name);
   const { data: set } = useGet<ReleaseSet>(
@@ -158,17 +202,19 @@ function Application(
   const remedy = set && next && (step || set.spec.suspend) ? findRemedy(set, actions, step) : undefined;
   const rollback = actions.find(({ id }) => id === `rollback/${undo?.step}`);
   return (
-    <section class="card section" aria-label={`${namespace}/${name}`}>
+    <section class="card section commit-application" aria-label={`${namespace}/${name}`}>
       <div class="toolbar">
         <h2>
           <a href={page}>{title ?? name}</a>
         </h2>
         <span class="muted">{namespace}</span>
-        <Badge tone={TONES[state]}>{state}</Badge>
+        <Badge tone={TONES[state]}>{formatReason(state)}</Badge>
       </div>
       {message && (
         <p class="toolbar">
-          <span class="message">{message}</span>
+          <span class="message">
+            <Message text={message} keepsDigests />
+          </span>
           {remedy ? <ActionLink page={page} {...remedy} /> : <a class="button compact" href={page}>View</a>}
         </p>
       )}
@@ -176,7 +222,7 @@ function Application(
         <ol class="commit-clusters" aria-label="Clusters">
           {clusters.map((group, index) => (
             <li key={index} class={`step-note tone-${group.state === "Waiting" ? "unknown" : TONES[group.state]}`}>
-              <Clusters {...group} namespace={namespace} />
+              <Clusters group={group} namespace={namespace} repository={repository} />
               {rollback && group.step === undo!.step && group.state === "Deployed" && (
                 <ActionLink page={page} action={rollback} />
               )}
@@ -188,31 +234,33 @@ function Application(
   );
 }
 
-function Clusters(
-  { stepName, names, count, state, since, version, laterCommit, problem, awaitsRollback, namespace }: CommitClusters & {
-    namespace: string;
-  },
-): JSX.Element {
+function Clusters({ group, ...source }: { group: CommitClusters } & Source): JSX.Element {
+  const { stepName, names, count, state, version, laterCommit, problem } = group;
+  const { since, firstDeployedAt } = readPlacementTimes(group);
   return (
     <>
       <h3>{stepName && stepName !== names.join() && `${stepName}: `}{formatClusterNames(names, count)}</h3>
       <p>
-        <strong>{describePlacement({ state, laterCommit, awaitsRollback })}</strong> {since && <Time at={since} />}
+        <strong>{describePlacement(group)}</strong> <Time at={since} />
       </p>
+      {firstDeployedAt && (
+        <p>
+          First deployed <Time at={firstDeployedAt} />
+        </p>
+      )}
       {version && (
         <p>
-          Runs <code>{version}</code>
+          Runs <code>{version.replaceAll(" -> ", " → ")}</code>
         </p>
       )}
       {laterCommit && (
         <p>
-          {state === "Reverted" ? "Reverted by" : "At the later commit"}{" "}
-          <CommitLink {...laterCommit} namespace={namespace} />
+          {state === "Reverted" ? "Reverted by" : "At the later commit"} <Commit commit={laterCommit} {...source} />
         </p>
       )}
       {problem && state !== "Failed" && (
         <p>
-          <Badge tone="bad">Failing</Badge> {problem}
+          <Badge tone="bad">Failing</Badge> <Message text={problem} keepsDigests />
         </p>
       )}
     </>

@@ -9,6 +9,7 @@ import { apiPath, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { Icon } from "../../components/mod.ts";
 import { useQuery } from "../../router.ts";
 import { Banner, Dialog } from "../common/layout.tsx";
+import { Message } from "../common/message.tsx";
 import { DryRunDiffs, DryRunWarnings, useDryRun } from "./dry_run.tsx";
 
 /** The values of a dialog's inputs by name. An input that the user has not changed is absent. */
@@ -236,7 +237,11 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
     <form onSubmit={submit} onInput={(event) => readForm(event.currentTarget)}>
       <div class="modal-body stack" role="group" aria-label="Preview" tabIndex={0}>
         <p class="message">{preview.summary}</p>
-        {preview.warning && <Banner tone="warn">{preview.warning}</Banner>}
+        {preview.warning && (
+          <Banner tone="warn">
+            <Message text={preview.warning} />
+          </Banner>
+        )}
         {hasDryRun && <DryRunWarnings value={dryRun} />}
         {preview.inputs}
         <AffectedObjects list={preview.list} />
@@ -251,7 +256,11 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
               {current ? "The object has changed since this preview." : "This action no longer applies."}
             </Banner>
           )
-          : error && <Banner tone="bad">{error}</Banner>}
+          : error && (
+            <Banner tone="bad">
+              <Message text={error} keepsDigests />
+            </Banner>
+          )}
       </div>
       <div class="modal-footer">
         {shown.hasReason && (

@@ -1,4 +1,5 @@
 /** The actions on a Release, and their previews. @module */
+import type { JSX } from "preact";
 import { CommitList } from "../common/commit_list.tsx";
 import {
   activeRender,
@@ -9,8 +10,10 @@ import {
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import { GROUP, RELEASES } from "../../api/resources.ts";
 import { findCondition } from "../common/conditions.tsx";
-import { abbreviateRevision, formatObject } from "../common/format.ts";
-import { describeRender } from "../common/renders.ts";
+import { formatObject } from "../common/format.ts";
+import { ReleaseMessage, RenderVersion } from "../common/release_version.tsx";
+import { describeRender, findVersion, formatReleaseVersion } from "../common/renders.ts";
+import { locateVersions } from "../common/version.tsx";
 import { activePin, findRollbackOrigin, isRolledBack, needsSync } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
 import { ExpirySelect, readExpiry } from "./expiry.tsx";
@@ -71,8 +74,13 @@ function sync(release: Release): Action {
     basis: active?.renderRef,
     preview: () => ({
       summary: active
-        ? `Reapplies ${describeRender(release, active)} to ${release.spec.cluster.name}, and retries failed hooks.`
-        : `Renders the source again and applies it to ${release.spec.cluster.name}.`,
+        ? (
+          <>
+            Reapplies <RenderVersion release={release} render={active} /> to{" "}
+            {release.spec.cluster.name}, and retries failed hooks.
+          </>
+        )
+        : `Reads the source again and applies it to ${release.spec.cluster.name}.`,
       inputs: (
         <label class="check">
           <input type="checkbox" name="fetch" />
@@ -93,7 +101,12 @@ function syncPending(release: Release): Action | undefined {
     ...sync(release),
     basis: next.renderRef,
     preview: () => ({
-      summary: `Approves ${describeRender(release, next)} for ${spec.cluster.name}. A later revision waits again.`,
+      summary: (
+        <>
+          Approves <RenderVersion release={release} render={next} /> for{" "}
+          {spec.cluster.name}. A later revision waits again.
+        </>
+      ),
       review: (onLoaded) => <SyncReview key={next.renderRef} release={release} onLoaded={onLoaded} />,
     }),
     body: () => ({ revision: next.renderRef }),
@@ -108,13 +121,23 @@ function confirmPrune(release: Release, active: RenderRow): Action {
     style: "danger",
     access: access(release, "create", "sync"),
     basis: [active.renderRef, message, release.status?.unconfirmedSets],
-    preview: () => ({ summary: message }),
+    preview: () => ({ summary: <ReleaseMessage release={release} text={message} /> }),
     body: () => ({ prune: "confirm", renderRef: active.renderRef, fetch: false }),
   };
 }
 
-function pause(release: Release): Action {
+function PendingVersion({ release }: { release: Release }): JSX.Element | null {
   const next = release.status?.next;
+  return next
+    ? (
+      <>
+        <RenderVersion release={release} render={next} /> is pending.{" "}
+      </>
+    )
+    : null;
+}
+
+function pause(release: Release): Action {
   const action = suspendAction(RELEASES, release, {
     basis: "next",
     pause: {
@@ -124,7 +147,7 @@ function pause(release: Release): Action {
     unpause: {
       summary: (
         <>
-          Resumes applying. {next && `${describeRender(release, next)} is pending. `}
+          Resumes applying. <PendingVersion release={release} />
           {hasUnhandledSync(release) && "A sync was requested, and runs when you unpause. "}
           {activePin(release, Date.now()) ? "The Release stays pinned." : <SourceRevision release={release} />}
         </>
@@ -145,12 +168,17 @@ function pin(release: Release, active: RenderRow): Action {
     isUrgent: true,
     hasReason: true,
     preview: (form) => ({
-      summary: `Pins the Release to ${describeRender(release, selected(form))}. ` +
-        "New revisions are not applied until the pin is removed or expires.",
+      summary: (
+        <>
+          Pins the Release to{" "}
+          <RenderVersion release={release} render={selected(form)} />. New revisions are not applied until the pin is
+          removed or expires.
+        </>
+      ),
       inputs: (
         <div class="form-row">
           <label>
-            Render
+            Version
             <select name="renderRef" value={selected(form).renderRef}>
               {renders.map((row) => (
                 <option key={row.renderRef} value={row.renderRef}>{describeRender(release, row, true)}</option>
@@ -184,7 +212,7 @@ function unpin(release: Release, active: RenderRow): Action {
         : {
           summary: (
             <>
-              Follows the source again. {next && `${describeRender(release, next)} is pending. `}
+              Follows the source again. <PendingVersion release={release} />
               <SourceRevision release={release} />
             </>
           ),
@@ -202,7 +230,11 @@ function nameFix(release: Release): Action {
     access: access(release, "delete", "pin"),
     basis: [next.renderRef, release.spec.pin],
     preview: () => ({
-      summary: `Ends the rollback, and follows the source again from ${describeRender(release, next)} on.`,
+      summary: (
+        <>
+          Ends the rollback, and follows the source again from <RenderVersion release={release} render={next} /> on.
+        </>
+      ),
     }),
     query: () => ({ revision: next.renderRef }),
   };
@@ -219,12 +251,18 @@ function rollBack(release: Release, target: RenderRow): Action {
     isUrgent: true,
     hasReason: true,
     preview: () => ({
-      summary: `Pins the Release to ${describeRender(release, target)}. ` +
-        "After you unpin it, what you roll back stays away until its fix is named or deployed.",
+      summary: (
+        <>
+          Pins the Release to{" "}
+          <RenderVersion release={release} render={target} />. After you unpin it, what you roll back stays away until
+          its fix is named or deployed.
+        </>
+      ),
       inputs: (
         <CommitList
           resource={RELEASES}
           owner={release.metadata}
+          repository={locateVersions(release).repository}
           from={activeRender(release.status)?.revision}
           to={target.revision}
         />
@@ -240,7 +278,9 @@ function rollBackTo(release: Release, target: RenderRow): Action {
     ...rollBack(release, target),
     id: `rollback/${target.renderRef}`,
     label: "Roll back to this",
-    title: `Roll back ${release.metadata.name} to ${abbreviateRevision(target.revision)}`,
+    title: `Roll back ${release.metadata.name} to ${
+      formatReleaseVersion(release, findVersion(release, target).revision)
+    }`,
     access: access(release, "update", "pin"),
     body: ({ reason }) => ({ rollback: true, renderRef: target.renderRef, from, reason }),
   };

@@ -4,8 +4,8 @@ import { activeRender } from "../../../../../shared/api/browser/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { useGet } from "../../api/hooks.ts";
 import { apiPath, RELEASES } from "../../api/resources.ts";
-import { abbreviateRevision } from "../common/format.ts";
-import { findRevision } from "../common/renders.ts";
+import { findVersion } from "../common/renders.ts";
+import { locateVersions, Version } from "../common/version.tsx";
 
 interface ReleaseSource {
   status?: { artifact?: { revision: string }; artifacts?: { revision: string }[] };
@@ -18,14 +18,19 @@ export function SourceRevision({ release }: { release: Release }): JSX.Element {
   const revision = (data?.status?.artifact ?? data?.status?.artifacts?.[0])?.revision;
   const next = status?.next;
   const render = next ?? activeRender(status);
-  const previewed = render && findRevision(release, render);
-  const sentences = [
-    !next && "The result cannot be previewed: the source is rendered again, which may change objects or fail.",
-    error && `The source's revision cannot be read: ${error.message}`,
-    revision && previewed && revision !== previewed &&
-    `The source is at ${abbreviateRevision(revision)}, but the ${next ? "pending" : "deployed"} revision is ${
-      abbreviateRevision(previewed)
-    }.`,
-  ];
-  return <span>{sentences.filter(Boolean).join(" ")}</span>;
+  // A commit that changes no object leaves the applied Render as it is, but becomes the Release's revision.
+  const previewed = !next && render?.renderRef === status?.renderRef && status?.source?.revision || render?.revision;
+  const source = locateVersions(release);
+  return (
+    <span>
+      {!next && "The result cannot be previewed: the source is read again, which may change objects or fail. "}
+      {error && `The source's revision cannot be read: ${error.message}`}
+      {revision && render && revision !== previewed && (
+        <>
+          The source is at <Version {...source} revision={revision} />, but the {next ? "pending" : "deployed"}{" "}
+          version is <Version {...source} revision={findVersion(release, render).revision} />.
+        </>
+      )}
+    </span>
+  );
 }

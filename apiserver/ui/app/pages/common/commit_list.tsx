@@ -1,11 +1,11 @@
 /** Lists the commits that an approval deploys, or that a rollback undoes. @module */
 import type { JSX } from "preact";
-import type { CommitInfo, CommitRange } from "../../../../../shared/api/state/mod.ts";
+import type { CommitRange } from "../../../../../shared/api/state/mod.ts";
 import type { KubeObject, Resource } from "../../../../../shared/kube/client/mod.ts";
 import { type Loaded, useGet } from "../../api/hooks.ts";
 import { apiPath } from "../../api/resources.ts";
-import { commitHref } from "../../router.ts";
 import { formatCount } from "./format.ts";
+import { Version, type VersionProps } from "./version.tsx";
 
 interface RangeProps {
   resource: Resource;
@@ -19,12 +19,12 @@ export function useCommitRange({ resource, owner, from, to }: RangeProps): Loade
   return useGet(query ? `${apiPath(resource, owner.namespace, owner.name, "source")}?${query}` : undefined);
 }
 
-export function CommitList(props: RangeProps): JSX.Element {
-  return <LoadedCommits {...useCommitRange(props)} namespace={props.owner.namespace} />;
+export function CommitList({ repository, ...props }: RangeProps & Pick<VersionProps, "repository">): JSX.Element {
+  return <LoadedCommits {...useCommitRange(props)} namespace={props.owner.namespace} repository={repository} />;
 }
 
 export function LoadedCommits(
-  { data, error, namespace }: ReturnType<typeof useCommitRange> & { namespace: string | undefined },
+  { data, error, ...source }: ReturnType<typeof useCommitRange> & Pick<VersionProps, "namespace" | "repository">,
 ): JSX.Element | null {
   if (error) return <p class="muted">The commits are not shown: {error.message}</p>;
   if (!data?.changes?.commits.length) return null;
@@ -35,28 +35,11 @@ export function LoadedCommits(
       <ul aria-label="Commits">
         {commits.map((commit) => (
           <li key={commit.sha}>
-            <CommitLink {...commit} namespace={namespace} />
+            <Version {...source} revision={commit.sha} subject={commit.subject} author={commit.author} />
           </li>
         ))}
         {omitted > 0 && <li>and {omitted} more</li>}
       </ul>
     </div>
-  );
-}
-
-export function CommitLink(
-  { sha, subject, author, namespace }: CommitInfo & { namespace: string | undefined },
-): JSX.Element {
-  return (
-    <>
-      <a href={commitHref(sha, namespace)}>
-        <code>{sha.slice(0, 7)}</code>
-      </a>{" "}
-      <bdi>{subject}</bdi> {author && (
-        <span class="muted">
-          by <bdi>{author}</bdi>
-        </span>
-      )}
-    </>
   );
 }

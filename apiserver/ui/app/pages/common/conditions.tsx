@@ -4,7 +4,9 @@ import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
 import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import { type StaleCauses, useStale } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
-import { abbreviateRevision, formatReason, shortenCommits } from "./format.ts";
+import { formatMessage, formatReason } from "./format.ts";
+import { Message } from "./message.tsx";
+import { ReleaseMessage } from "./release_version.tsx";
 import { Time } from "../../components/time.tsx";
 import { TONES } from "../../fleet/model.ts";
 
@@ -15,8 +17,13 @@ export interface WithConditions {
   status?: { conditions?: Condition[] | undefined } | undefined;
 }
 
+/** A title names the subject, because the badge next to it often has the name of the condition. */
 export const SIGNAL_TITLES: Partial<Record<string, string>> = {
-  InSync: "In sync",
+  Applied: "Manifests",
+  InSync: "Live state",
+  Healthy: "Health",
+  Ready: "Status",
+  Reachable: "Connection",
   DeletionBlocked: "Deletion",
   RolloutSucceeded: "Rollout",
   LifecycleSucceeded: "Last action",
@@ -46,7 +53,8 @@ export function toneOf(condition: Condition | undefined): Tone {
 }
 
 export function ConditionBadge({ condition }: { condition: Condition | undefined }): JSX.Element {
-  return <Badge tone={toneOf(condition)} title={condition?.message}>{condition?.reason ?? "Unknown"}</Badge>;
+  const title = condition && formatMessage(condition.message);
+  return <Badge tone={toneOf(condition)} title={title}>{formatReason(condition?.reason ?? "Unknown")}</Badge>;
 }
 
 /** Returns why the status of Clusters and sources is stale, which is when the controller manager has stopped. */
@@ -60,7 +68,7 @@ export function ResultBadge(
 ): JSX.Element {
   const condition = findCondition(object, type);
   return condition && formatResult(object, type, stopped) === "Stale"
-    ? <Badge tone="stale" title={`The last result was ${condition.reason}`}>Stale</Badge>
+    ? <Badge tone="stale" title={`The last result was: ${formatReason(condition.reason)}`}>Stale</Badge>
     : <ConditionBadge condition={condition} />;
 }
 
@@ -72,9 +80,10 @@ export function formatResult(object: WithConditions, type: string, stopped: stri
     : formatReason(condition?.reason ?? "Unknown");
 }
 
-function describe(condition: Condition | undefined): string {
+function describe(condition: Condition | undefined, release: Release | undefined): JSX.Element | string {
   if (!condition) return "Not reported yet";
-  return toneOf(condition) === "bad" ? shortenCommits(condition.message) : abbreviateRevision(condition.message);
+  const props = { text: condition.message, keepsDigests: toneOf(condition) === "bad" };
+  return release ? <ReleaseMessage release={release} {...props} /> : <Message {...props} />;
 }
 
 interface ConditionsProps {
@@ -83,18 +92,20 @@ interface ConditionsProps {
   stale?: StaleCauses;
   /** Replaces the messages of these types. */
   messages?: Record<string, JSX.Element>;
+  /** The object, if it is a Release. The versions in its messages then have their links. */
+  release?: Release;
 }
 
 /** Shows a card for each of `types`, even if it is not reported yet, and then for any other condition. */
 export function Conditions(
-  { object, types, stale = {}, messages = {} }: ConditionsProps,
+  { object, types, stale = {}, messages = {}, release }: ConditionsProps,
 ): JSX.Element {
   const all = new Set([...types, ...object.status?.conditions?.map(({ type }) => type) ?? []]);
   return (
     <div class="conditions">
       {[...all].map((type) => {
         const condition = findCondition(object, type);
-        const title = SIGNAL_TITLES[type] ?? type;
+        const title = SIGNAL_TITLES[type] ?? formatReason(type);
         const isMain = types.includes(type);
         const isOutdated = isMain && !isCurrent(condition, object);
         return (
@@ -110,12 +121,14 @@ export function Conditions(
                 : <ConditionBadge condition={condition} />}
             </div>
             <p class="message">
-              {stale[type] ? `This result is stale: ${stale[type]}` : messages[type] ?? describe(condition)}
+              {stale[type]
+                ? `This result is stale: ${formatMessage(stale[type])}`
+                : messages[type] ?? describe(condition, release)}
             </p>
             {condition && (
               <p class="muted small">
-                Last transition <Time at={condition.lastTransitionTime} />
-                {isOutdated && " · earlier spec"}
+                Changed <Time at={condition.lastTransitionTime} />
+                {isOutdated && " · before the last change of the settings"}
               </p>
             )}
           </section>
@@ -129,6 +142,8 @@ export function Conditions(
 export function StateBadge({ release, stale }: { release: Release; stale: StaleCauses }): JSX.Element {
   const overview = summarizeRelease(readReleaseState(release, stale));
   return (
-    <Badge tone={TONES[overview.overall]} title={overview.cause?.message}>{listStateWords(overview).join(", ")}</Badge>
+    <Badge tone={TONES[overview.overall]} title={overview.cause && formatMessage(overview.cause.message)}>
+      {listStateWords(overview).join(", ")}
+    </Badge>
   );
 }

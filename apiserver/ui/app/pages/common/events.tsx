@@ -1,9 +1,12 @@
 /** Lists the events of one object, newest first. @module */
 import type { JSX } from "preact";
+import type { Release } from "../../../../../shared/api/mod.ts";
 import { useList } from "../../api/hooks.ts";
 import { EVENTS, type KubeObject } from "../../api/resources.ts";
 import { Await, Badge, type Column, Empty, Table } from "../../components/mod.ts";
-import { abbreviateRevision } from "./format.ts";
+import { formatReason } from "./format.ts";
+import { Message } from "./message.tsx";
+import { ReleaseMessage } from "./release_version.tsx";
 import type { ObjectKey } from "./layout.tsx";
 import { Time } from "../../components/time.tsx";
 
@@ -17,32 +20,51 @@ interface Event extends KubeObject {
 
 const timeOf = (event: Event): string => event.lastTimestamp ?? event.metadata.creationTimestamp ?? "";
 
-const COLUMNS: Column<Event>[] = [
-  { title: "Last seen", width: "8rem", cell: (e) => <Time at={timeOf(e)} /> },
+const listColumns = (release: Release | undefined): Column<Event>[] => [
+  { title: "Last seen", sortBy: timeOf, width: "8rem", cell: (e) => <Time at={timeOf(e)} /> },
   {
     title: "Type",
+    sortBy: (e) => e.type,
     width: "7rem",
     cell: (e) => e.type === "Warning" ? <Badge tone="warn">Warning</Badge> : <span class="muted">{e.type}</span>,
   },
-  { title: "Reason", width: "12rem", cell: (e) => e.reason },
-  { title: "Message", cell: (e) => <span class="message">{abbreviateRevision(e.message ?? "")}</span> },
-  { title: "Count", width: "5rem", isSecondary: true, cell: (e) => e.count ?? 1 },
+  {
+    title: "Reason",
+    sortBy: (e) => formatReason(e.reason ?? ""),
+    width: "12rem",
+    cell: (e) => formatReason(e.reason ?? ""),
+  },
+  {
+    title: "Message",
+    sortBy: (e) => e.message,
+    cell: (e) => (
+      <span class="message">
+        {release ? <ReleaseMessage release={release} text={e.message} /> : <Message text={e.message} />}
+      </span>
+    ),
+  },
+  { title: "Count", sortBy: (e) => e.count ?? 1, width: "5rem", isSecondary: true, cell: (e) => e.count ?? 1 },
 ];
 
-export function Events({ kind, namespace, name }: ObjectKey & { kind: string }): JSX.Element {
+/** @param release the object, if it is a Release */
+export function Events(
+  { kind, namespace, name, release }: ObjectKey & { kind: string; release?: Release },
+): JSX.Element {
   const fieldSelector = `involvedObject.kind=${kind},involvedObject.name=${name}`;
   return (
     <Await value={useList<Event>(EVENTS, { namespace, fieldSelector })}>
       {(events) =>
-        events.length === 0 ? <Empty title="No recent events">Events expire after a while.</Empty> : (
-          <Table
-            stacked
-            label="Events"
-            columns={COLUMNS}
-            rows={events.toSorted((a, b) => timeOf(a).localeCompare(timeOf(b), "en")).reverse()}
-            rowKey={(event) => event.metadata.name}
-          />
-        )}
+        events.length === 0
+          ? <Empty title="No recent events">Events expire after a while. New ones appear here as they happen.</Empty>
+          : (
+            <Table
+              stacked
+              label="Events"
+              columns={listColumns(release)}
+              rows={events.toSorted((a, b) => timeOf(a).localeCompare(timeOf(b), "en")).reverse()}
+              rowKey={(event) => event.metadata.name}
+            />
+          )}
     </Await>
   );
 }

@@ -1,6 +1,7 @@
 /** Formats names, versions, reasons and messages. @module */
 import { shortenCommits } from "../../../../../shared/base/format/mod.ts";
 import { HUB_CLUSTER } from "../../../../../shared/api/browser/mod.ts";
+import { splitAtReferences } from "./phrases.ts";
 
 /** Shortens the hash in a revision such as `main@sha1:…`, also within a message. */
 export function abbreviateRevision(revision: string): string {
@@ -33,6 +34,9 @@ const REASONS: Partial<Record<string, string>> = {
   RenderFailed: "Rendering failed",
   SlowRender: "Slow rendering",
   Suspended: "Paused",
+  SpecChange: "Settings changed",
+  NewRevision: "New version",
+  ObserveOnly: "Only observed",
   NotGranted: "Access not granted",
 };
 
@@ -64,10 +68,11 @@ export function formatLocalTime(at: string): string {
   });
 }
 
-/** Gives the commits in a message the name that they have everywhere else, and omits the hash of a version's Render. */
+/** Puts a message in plain words, and gives its commits the name that they have everywhere else. */
 export function shortenHashes(text: string, keepsDigests = false): string {
-  const short = text.replace(/\bRender sha256-[0-9a-f]+ of /g, (_, index) => index ? "version " : "Version ")
-    .replace(/(?:[\w./-]+@)?\bsha1:([0-9a-f]{7})[0-9a-f]*/g, "$1");
+  const short = splitAtReferences(text).map((part, index) =>
+    index % 2 === 1 && parseVersionCommit(part)?.slice(0, 7) || part
+  ).join("");
   return keepsDigests ? short : abbreviateRevision(short);
 }
 
@@ -78,10 +83,6 @@ export function formatMessage(text: string, keepsDigests = false): string {
 
 export function formatCluster(name: string): string {
   return name === HUB_CLUSTER ? "Convoy itself" : name;
-}
-
-export function formatRenderRef(renderRef: string): string {
-  return renderRef.replace(/^sha256-/, "").slice(0, 8);
 }
 
 export function formatObject(

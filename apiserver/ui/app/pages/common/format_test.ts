@@ -30,6 +30,16 @@ Deno.test("a reason becomes plain words, unless it is one that users know from K
   );
 });
 
+Deno.test("a message has plain phrases, but keeps a field that the user has to edit", () => {
+  const messages = {
+    "The Release is paused: spec.suspend is true": "The Release is paused",
+    "spec.observeOnly is true, so nothing is applied": "The Release only observes, so nothing is applied",
+    "3 objects match the render": "3 objects match the manifests",
+    "Fix the source, or set spec.allowEmpty: true": "Fix the source, or set spec.allowEmpty: true",
+  };
+  for (const [stored, shown] of Object.entries(messages)) assert.equal(formatMessage(stored), shown);
+});
+
 Deno.test("a message has local times, short commits and no hash of a Render", () => {
   const text = `Render sha256-${"c".repeat(40)} of main@sha1:${"a".repeat(40)} waits until 2020-06-15T12:00:00.000Z.`;
   assert.match(formatMessage(text), /^Version aaaaaaa waits until Jun 1\d, 2020, \d+:\d\d\s[AP]M \S+\.$/);

@@ -1,28 +1,31 @@
-/** Describes the Renders of a Release. @module */
+/** Finds the version under which users know a Render of a Release. @module */
 import { activeRender } from "../../../../../shared/api/browser/mod.ts";
+import { type HistoryEntry, withChangingCommit } from "../../../../../shared/api/history/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import { abbreviateRevision, formatRenderRef } from "./format.ts";
+import { formatLocalTime, formatVersion, parseVersionCommit } from "./format.ts";
 
-/**
- * Returns the revision that lists show for a Render. A commit that changes none of its objects leaves the applied
- * Render as it is, but becomes the Release's revision.
- */
-export function findRevision({ status }: Release, render: { renderRef: string; revision: string }): string {
-  const isDeployed = render !== status?.next && render.renderRef === status?.renderRef;
-  return isDeployed && status.source?.revision || render.revision;
+export type NamedVersion = Pick<HistoryEntry, "revision" | "commit" | "changedBy">;
+export type RenderKey = NamedVersion & { renderRef: string; time?: string };
+
+/** Returns the last commit that changed the Render's inputs, so that a commit to another application does not rename it. */
+export function findVersion({ status }: Release, render: RenderKey): NamedVersion {
+  const { history = [], next } = status ?? {};
+  const rollouts = history.filter(({ renderRef }) => renderRef === render.renderRef);
+  const own = rollouts.findLast(({ revision }) => revision === render.revision);
+  // A pending revert has the Render of an earlier commit.
+  return withChangingCommit(render === next ? own ?? render : own ?? rollouts.at(-1) ?? render);
 }
 
-/** Names a Render by its revision and commit subject. With `asOption`, it adds what tells it apart from the others. */
-export function describeRender(
-  release: Release,
-  render: { renderRef: string; revision: string },
-  asOption = false,
-): string {
+export function formatReleaseVersion({ spec }: Release, revision: string): string {
+  return formatVersion(parseVersionCommit(revision, spec.source.git !== undefined) ?? revision);
+}
+
+/** Names a Render where no link is possible. With `asOption`, it adds what tells it apart from the others. */
+export function describeRender(release: Release, render: RenderKey, asOption = false): string {
   const { status } = release;
-  const revision = findRevision(release, render);
-  const subject = status?.history?.findLast((entry) => entry.revision === revision)?.commit?.subject;
-  const text = `${abbreviateRevision(revision)}${subject ? ` “${subject}”` : ""}`;
+  const { revision, commit } = findVersion(release, render);
+  const text = `${formatReleaseVersion(release, revision)}${commit?.subject ? ` “${commit.subject}”` : ""}`;
   if (!asOption) return text;
-  const role = render === activeRender(status) ? " (active)" : render === status?.next ? " (pending)" : "";
-  return `${formatRenderRef(render.renderRef)}${role} · ${text}`;
+  const role = render === activeRender(status) ? " (current)" : render === status?.next ? " (pending)" : "";
+  return `${text}${role}${render.time ? ` · ${formatLocalTime(render.time)}` : ""}`;
 }

@@ -22,8 +22,8 @@ import {
 import type { Tone } from "../../components/mod.ts";
 import { useQuery } from "../../router.ts";
 import { type Action, ActionButton } from "../actions/action_bar.tsx";
-import { abbreviateRevision, shortenCommits } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
+import { ReleaseMessage } from "../common/release_version.tsx";
 
 export interface Notice {
   title: Hold | "Waiting" | "Failing" | "Uncompared";
@@ -90,10 +90,15 @@ export function Notices({ release, actions }: { release: Release; actions: Actio
   const warnings = listWarnings(release);
   function renderLine({ title, tone, message, actionId, command }: Notice): JSX.Element {
     const action = actions.find(({ id }) => id === actionId);
+    const startsWithTitle = message.startsWith(`${title} `);
     return (
       <span key={title} class="line">
-        <strong>{title}:</strong>{" "}
-        {tone === "bad" || title === "Uncompared" ? shortenCommits(message) : abbreviateRevision(message)}
+        <strong>{title}{startsWithTitle ? "" : ":"}</strong>{" "}
+        <ReleaseMessage
+          release={release}
+          text={startsWithTitle ? message.slice(title.length + 1) : message}
+          keepsDigests={tone === "bad" || title === "Uncompared"}
+        />
         {command && (
           <>
             . To end that, run <code>{command}</code>
@@ -109,7 +114,13 @@ export function Notices({ release, actions }: { release: Release; actions: Actio
       {block && !isListed && <Banner tone={block.tone}>{renderLine(block)}</Banner>}
       {holds.length > 0 && <Banner tone="paused">{holds.map(renderLine)}</Banner>}
       {warnings.length > 0 && (
-        <Banner tone="warn">{warnings.map((warning) => <span key={warning} class="line">{warning}</span>)}</Banner>
+        <Banner tone="warn">
+          {warnings.map((warning) => (
+            <span key={warning} class="line">
+              <ReleaseMessage release={release} text={warning} keepsDigests />
+            </span>
+          ))}
+        </Banner>
       )}
     </>
   );

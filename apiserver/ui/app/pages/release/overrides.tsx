@@ -1,10 +1,12 @@
 /** Shows a Release's active pin and mutations. Patch values are omitted, because they can be Secret data. @module */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { activePin, hasExpired } from "../../../../../shared/api/state/mod.ts";
-import { abbreviateRevision, formatCount, formatObject } from "../common/format.ts";
+import { formatCount, formatObject } from "../common/format.ts";
 import { Section } from "../common/layout.tsx";
-import { describeRender } from "../common/renders.ts";
+import { Message } from "../common/message.tsx";
+import { RenderVersion } from "../common/release_version.tsx";
+import { locateVersions, Version } from "../common/version.tsx";
 import { Time, useNow } from "../../components/time.tsx";
 
 type Request = Pick<NonNullable<Release["spec"]["pin"]>, "by" | "at" | "reason" | "expiresAt">;
@@ -26,9 +28,15 @@ export function Overrides({ release }: { release: Release }): JSX.Element | null
         {pin && (
           <Override
             request={pin}
-            title={`Pinned to ${
-              pinned ? describeRender(release, pinned) : abbreviateRevision(pin.revision ?? pin.renderRef!)
-            }`}
+            title={
+              <>
+                Pinned to {pinned
+                  ? <RenderVersion release={release} render={pinned} />
+                  : pin.revision
+                  ? <Version {...locateVersions(release)} revision={pin.revision} />
+                  : "a version that is no longer stored"}
+              </>
+            }
           />
         )}
         {mutations.map((mutation) => {
@@ -45,7 +53,9 @@ export function Overrides({ release }: { release: Release }): JSX.Element | null
   );
 }
 
-function Override({ title, request, effect }: { title: string; request: Request; effect?: string }): JSX.Element {
+function Override(
+  { title, request, effect }: { title: ComponentChildren; request: Request; effect?: string },
+): JSX.Element {
   return (
     <li>
       <div class="split">
@@ -62,9 +72,13 @@ function Override({ title, request, effect }: { title: string; request: Request;
       </div>
       <div class="origin muted">
         {request.reason && <span class="message">{request.reason}</span>}
-        {effect && <span class="message">{effect}</span>}
+        {effect && (
+          <span class="message">
+            <Message text={effect} />
+          </span>
+        )}
         {request.by && (
-          <span>
+          <span class="message">
             By {request.by} <Time at={request.at} />
           </span>
         )}

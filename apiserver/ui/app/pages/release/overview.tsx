@@ -1,16 +1,13 @@
 /** The first tab of a Release: its conditions, the causes of its problems, and its overrides. @module */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { describeRemediation } from "../../../../../shared/api/browser/mod.ts";
-import { withChangingCommit } from "../../../../../shared/api/history/mod.ts";
 import type { LiveKey } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import {
   describeFailureOrigin,
-  describeImages,
   describeOrigin,
   type Failure as RecordedFailure,
   formatDeployer,
-  formatVersionChange,
   hasError,
   hookObject,
   isExplainedBy,
@@ -24,20 +21,25 @@ import {
   readHookState,
   readImages,
   readInventoryStaleness,
-  readLastChange,
   readReleaseState,
   readRevision,
   summarizeRelease,
+  type VersionChange,
 } from "../../../../../shared/api/state/mod.ts";
 import type { Loaded, StaleCauses } from "../../api/hooks.ts";
 import { Badge, Failure, SIGNALS } from "../../components/mod.ts";
 import { RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { objectHref, withQuery } from "../../router.ts";
 import { Conditions } from "../common/conditions.tsx";
-import { abbreviateRevision, formatObject, formatRenderRef } from "../common/format.ts";
+import { formatObject, formatReason } from "../common/format.ts";
+import { Message } from "../common/message.tsx";
+import { ReleaseMessage, RenderVersion, ValuesVersion } from "../common/release_version.tsx";
+import { findVersion, type RenderKey } from "../common/renders.ts";
+import { locateVersions, Version } from "../common/version.tsx";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../../components/time.tsx";
 import { describeEntryProblem, EntryBadges, ResultBadge, Waves } from "./entry_state.tsx";
+import { ImageList, VersionItems } from "./images.tsx";
 import { Overrides } from "./overrides.tsx";
 import { canOwnPods, type Inventory, selectionHref } from "./tree_model.ts";
 
@@ -47,7 +49,8 @@ export function Overview(
   { release, inventory, stale }: { release: Release; inventory: Loaded<Inventory>; stale: StaleCauses },
 ): JSX.Element {
   const { spec: { source, render, drift, convertedFrom }, status = {} } = release;
-  const rollout = status.history?.map(withChangingCommit).at(-1);
+  const rollout = status.history?.at(-1);
+  const remediation = describeRemediation(release);
   const { lifecycle } = status;
   const state = readReleaseState(release, stale);
   const { overall, cause } = summarizeRelease(state);
@@ -59,35 +62,39 @@ export function Overview(
   return (
     <>
       <Problems
-        isParent={release.spec.hub !== undefined}
+        release={release}
         failures={failures}
         inventory={inventory.data ?? { entries: [], hooks: [] }}
         stale={readInventoryStaleness(state)}
       />
-      <Conditions object={release} types={SIGNALS} stale={stale} messages={Object.fromEntries(explained)} />
+      <Conditions
+        object={release}
+        release={release}
+        types={SIGNALS}
+        stale={stale}
+        messages={Object.fromEntries(explained)}
+      />
       <Overrides release={release} />
       <div class="columns">
         {status.observedSince ? <ObservedVersion release={release} /> : (
           <Section title="Latest rollout">
-            {!rollout ? <p class="muted">Nothing has been rolled out yet.</p> : (
-              <Fields
-                values={{
-                  Revision: <code title={rollout.revision}>{abbreviateRevision(rollout.revision)}</code>,
-                  Values: rollout.valuesRevision && (
-                    <code title={rollout.valuesRevision}>{abbreviateRevision(rollout.valuesRevision)}</code>
-                  ),
-                  Follows: describeImages(rollout.images),
-                  Commit: rollout.commit?.subject,
-                  Author: rollout.commit?.author,
-                  Images: formatVersionChange(readImages(release), ", "),
-                  Chart: formatVersionChange(readChart(release)),
-                  Render: <code title={rollout.renderRef}>{formatRenderRef(rollout.renderRef)}</code>,
-                  Started: <Time at={rollout.startedAt} />,
-                  "Requested by": rollout.by,
-                  Remediation: describeRemediation(release),
-                }}
-              />
-            )}
+            {!rollout
+              ? <p class="muted">Nothing has been rolled out yet. The cards above say what the Release waits for.</p>
+              : (
+                <Fields
+                  values={{
+                    Version: <RenderVersion release={release} render={rollout} hasAuthor />,
+                    ...listVersionFields(release, rollout),
+                    Values: rollout.valuesRevision && (
+                      <ValuesVersion release={release} revision={rollout.valuesRevision} />
+                    ),
+                    Follows: rollout.images && <ImageList lines={Object.values(rollout.images)} />,
+                    Started: <Time at={rollout.startedAt} />,
+                    "Requested by": rollout.by,
+                    Remediation: remediation && <ReleaseMessage release={release} text={remediation} />,
+                  }}
+                />
+              )}
             <Waves release={release} isStale={stale.Healthy !== undefined} />
           </Section>
         )}
@@ -100,9 +107,9 @@ export function Overview(
               Path: source.git?.path ?? source.oci?.path,
               Chart: source.chart && `${source.chart.name} ${source.chart.version}`,
               Artifact: source.oci?.repository,
-              Renderer: render.type,
+              Format: render.type,
               "Target namespace": render.targetNamespace,
-              "Drift mode": drift.mode,
+              "Drift mode": formatReason(drift.mode),
               Pruning: release.spec.prune ? "On" : "Off",
               "Prune limit": release.spec.maxPrune,
               Timeout: release.spec.timeout,
@@ -123,18 +130,14 @@ export function Overview(
 }
 
 function ObservedVersion({ release }: { release: Release }): JSX.Element {
-  const revision = readRevision(release);
-  const change = readLastChange(release);
+  const next = release.status?.next;
   return (
     <Section title="Version">
-      {!revision ? <p class="muted">Nothing has been rendered yet.</p> : (
+      {!next ? <p class="muted">There are no manifests to compare with yet. The cards above say why.</p> : (
         <Fields
           values={{
-            "Compared with": <code title={revision}>{abbreviateRevision(revision)}</code>,
-            Images: formatVersionChange(readImages(release), ", "),
-            Chart: formatVersionChange(readChart(release)),
-            "Last change": change?.subject,
-            Author: change?.author,
+            "Compared with": <RenderVersion release={release} render={next} hasAuthor />,
+            ...listVersionFields(release, next),
           }}
         />
       )}
@@ -142,12 +145,26 @@ function ObservedVersion({ release }: { release: Release }): JSX.Element {
   );
 }
 
+function listVersionFields(release: Release, render: RenderKey): Record<string, ComponentChildren> {
+  const { status, spec } = release;
+  const revision = readRevision(release);
+  const isCurrent = status?.observedSince || status?.renderRef === render.renderRef;
+  const isLater = spec.source.git && isCurrent && revision && revision !== findVersion(release, render).revision;
+  const listItems = (change: VersionChange): ComponentChildren =>
+    (change.running.length > 0 || change.rollout) && <VersionItems change={change} />;
+  return {
+    "Unchanged up to": isLater && <Version {...locateVersions(release)} revision={revision} />,
+    Images: listItems(readImages(release)),
+    Chart: listItems(readChart(release)),
+  };
+}
+
 function Problems(
-  { inventory: { entries, hooks }, failures, stale, isParent }: {
+  { inventory: { entries, hooks }, failures, stale, release }: {
     inventory: Pick<Inventory, "entries" | "hooks">;
     failures: RecordedFailure[];
     stale: StaleCauses;
-    isParent: boolean;
+    release: Release;
   },
 ): JSX.Element | null {
   const objects = entries.filter((entry) => rankProblem(entry) > 0).sort((a, b) => rankProblem(b) - rankProblem(a));
@@ -167,7 +184,9 @@ function Problems(
               <ResultBadge {...readHookState(hook, stale)} />
               {canOwnPods(hookObject(hook), hook.cause) && <ViewLink object={hookObject(hook)} view="logs" />}
             </div>
-            <p class="message">{hook.message}</p>
+            <p class="message">
+              <Message text={hook.message} keepsDigests />
+            </p>
           </li>
         ))}
         {objects.slice(0, MAX_PROBLEMS).map((entry) => (
@@ -175,11 +194,13 @@ function Problems(
             <div class="toolbar">
               <a class="problem-name" href={selectionHref(entry)}>{formatObject(entry)}</a>
               <EntryBadges entry={entry} stale={stale} />
-              {isParent && <ChildLink entry={entry} />}
+              {release.spec.hub && <ChildLink entry={entry} />}
               {rankProblem(entry) === 4 && canOwnPods(entry, entry.cause) && <ViewLink object={entry} view="logs" />}
               {entry.drift?.state === "Drifted" && <ViewLink object={entry} view="difference" />}
             </div>
-            <p class="message">{describeEntryProblem(entry)}</p>
+            <p class="message">
+              <Message text={describeEntryProblem(entry)} keepsDigests />
+            </p>
             <Origin failure={findOrigin(entry)} />
           </li>
         ))}
@@ -202,9 +223,11 @@ function Rejection({ failure }: { failure: RecordedFailure }): JSX.Element {
           <a key={formatObject(key)} class="problem-name" href={selectionHref(key)}>{formatObject(key)}</a>
         ))}
         {failure.omittedObjects && <span>and {failure.omittedObjects} more</span>}
-        <Badge tone="bad">{failure.reason}</Badge>
+        <Badge tone="bad">{formatReason(failure.reason)}</Badge>
       </div>
-      <p class="message">{failure.message}</p>
+      <p class="message">
+        <Message text={failure.message} keepsDigests />
+      </p>
       <Origin failure={failure} />
     </li>
   );

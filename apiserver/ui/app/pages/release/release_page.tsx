@@ -1,7 +1,12 @@
 /** The page of one Release. @module */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { isHubOnly, monitoredEntries, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../../shared/api/browser/mod.ts";
+import {
+  activeRender,
+  isHubOnly,
+  monitoredEntries,
+  ORIGINAL_REPOSITORY_ANNOTATION,
+} from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
 import { listConditions, readInventoryStaleness, readReleaseState } from "../../../../../shared/api/state/mod.ts";
 import { type Loaded, useGet, useObject, useStale } from "../../api/hooks.ts";
@@ -21,6 +26,8 @@ import { findCondition, SIGNAL_TITLES, StateBadge } from "../common/conditions.t
 import { Events } from "../common/events.tsx";
 import { type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
 import { getSourceObjectRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
+import { findVersion } from "../common/renders.ts";
+import { locateVersions, Version } from "../common/version.tsx";
 import { ChartValues } from "./chart_values.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
 import { FieldOwners } from "./field_owners.tsx";
@@ -69,6 +76,7 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
               <span class="muted">State</span>
               <StateBadge release={release} stale={stale} />
             </li>
+            <CurrentVersion release={release} />
             {SIGNALS.map((type) => (
               <li key={type}>
                 <span class="muted">{SIGNAL_TITLES[type] ?? type}</span>
@@ -85,7 +93,7 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
             tabs={{
               "Overview": () => (
                 <>
-                  <ApplicationProblems applications={applications} />
+                  <ApplicationProblems root={release} applications={applications} />
                   <Overview release={withShownConditions(release)} inventory={inventory} stale={stale} />
                 </>
               ),
@@ -107,13 +115,26 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
                 { "Values": () => <ChartValues release={release} /> },
               "Diff": () => <CompareRenders release={release} entries={inventory.data?.entries} />,
               "History": () => <History release={release} />,
-              "Events": () => <Events kind="Release" namespace={namespace} name={name} />,
+              "Events": () => <Events kind="Release" namespace={namespace} name={name} release={release} />,
               "Status writers": () => <FieldOwners release={release} stale={stale} />,
             }}
           />
         </ActionDialogs>
       )}
     </ObjectPage>
+  );
+}
+
+/** Names the version of the latest rollout, or the one with which an observed cluster is compared. */
+function CurrentVersion({ release }: { release: Release }): JSX.Element | null {
+  const { status } = release;
+  const render = status?.observedSince ? status.next : activeRender(status);
+  if (!render) return null;
+  return (
+    <li>
+      <span class="muted">{status?.observedSince ? "In Git" : "Version"}</span>
+      <Version {...locateVersions(release)} revision={findVersion(release, render).revision} />
+    </li>
   );
 }
 

@@ -11,6 +11,7 @@ import { useFleetReleases } from "../../fleet/applications.ts";
 import { type FleetRelease, isNotable, TONES } from "../../fleet/model.ts";
 import { objectHref } from "../../router.ts";
 import { Banner, Section } from "../common/layout.tsx";
+import { Message } from "../common/message.tsx";
 import { VersionText } from "../common/version_text.tsx";
 
 const MAX_LISTED = 10;
@@ -30,20 +31,25 @@ function formatSelector({ metadata }: Release): string {
   return `${OWNER_LABEL}=${metadata.uid}`;
 }
 
+function getListHref(root: Release): string {
+  return `/ui/?${new URLSearchParams({ namespace: root.metadata.namespace!, view: "list", q: formatSelector(root) })}`;
+}
+
 export function ApplicationCounts(
   { root, applications: { data, error, isPartial } }: { root: Release; applications: RootApplications },
 ): JSX.Element | null {
   if (!data || isPartial) return error ? <Failure error={error} /> : null;
-  const query = new URLSearchParams({ namespace: root.metadata.namespace!, view: "list", q: formatSelector(root) });
   return (
     <Banner tone={TONES[data[0]?.state ?? "Ready"]}>
       <strong>Applications:</strong> {formatApplicationCounts(data.map(({ state }) => state))}.{" "}
-      <a href={`/ui/?${query}`}>Show all</a>
+      <a href={getListHref(root)}>Show all</a>
     </Banner>
   );
 }
 
-export function ApplicationProblems({ applications }: { applications: RootApplications }): JSX.Element | null {
+export function ApplicationProblems(
+  { root, applications }: { root: Release; applications: RootApplications },
+): JSX.Element | null {
   const notable = applications.data?.filter(isNotable) ?? [];
   if (notable.length === 0) return null;
   return (
@@ -51,7 +57,7 @@ export function ApplicationProblems({ applications }: { applications: RootApplic
       <ul class="item-list">
         {notable.slice(0, MAX_LISTED).map((one) => <Problem key={one.metadata.uid} application={one} />)}
       </ul>
-      {notable.length > MAX_LISTED && <p class="muted">and {notable.length - MAX_LISTED} more</p>}
+      {notable.length > MAX_LISTED && <a href={getListHref(root)}>Show the other {notable.length - MAX_LISTED}</a>}
     </Section>
   );
 }
@@ -66,7 +72,10 @@ function Problem({ application }: { application: FleetRelease }): JSX.Element {
         <VersionText change={parseVersionChange(version)} title={images} />
       </div>
       {first && (
-        <p class="message">{first.summary ?? shortenCause(first.message)}{first.origin && `. ${first.origin}`}</p>
+        <p class="message">
+          <Message text={first.summary ?? shortenCause(first.message)} keepsDigests />
+          {first.origin && `. ${first.origin}`}
+        </p>
       )}
     </li>
   );

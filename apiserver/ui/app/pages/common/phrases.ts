@@ -1,0 +1,41 @@
+/** Rewords the phrases that the controllers write for users of kubectl and the CLI. @module */
+
+/**
+ * A stored message has no typed parts, so these are fixed phrases with the same meaning. A field path stays if the user
+ * has to edit that field, and a command stays if the UI has no button for it.
+ */
+const PHRASES: [RegExp, string][] = [
+  [/: spec\.suspend is true| by spec\.suspend; convoy unpause \S+ ends that| by convoy suspend/g, ""],
+  [/is suspended \(spec\.suspend\)/g, "is paused"],
+  [/^spec\.suspend is true/g, "it is paused"],
+  [/spec\.observeOnly is true/g, "the Release only observes"],
+  [/spec\.syncPolicy is Manual/g, "the Release is synced manually"],
+  [/spec\.dependsOn waits for/g, "it waits for"],
+  [/spec\.desiredState is Retired; run convoy resume/g, "the Release is retired. Resume it"],
+  [/spec\.maxPrune: (\S+) allows/g, "the prune limit of $1 allows"],
+  [/spec\.prune is false/g, "pruning is off"],
+  [/run "convoy sync \S+ --confirm-prune"/g, "confirm the prune"],
+  [/run "convoy resume [^"\s]+"/g, "resume the Release"],
+  [/\bconvoy sync runs it again/g, "a sync runs it again"],
+  [/Review it with "convoy diff \S+", and deploy it with "convoy sync [^"]+"/g, "Review and deploy it with a sync"],
+  [/name it with convoy unpin \S+ --revision FIX/g, "name it as the fix"],
+  [/\bRender sha256-[0-9a-f]+ of /g, "version "],
+  [/ \(Render sha256-[0-9a-f]+\)/g, ""],
+  [/\b([Aa]) new Render of\b/g, "$1 change to"],
+  [/\b(new|earlier|successful|another|stored) Render\b/g, "$1 version"],
+  [/\bThe Render has\b/g, "The manifests have"],
+  [/\b(from|with|in|match|matches) the [Rr]ender\b/g, "$1 the manifests"],
+];
+
+/** The group makes `split` keep the revision or the name of the Render. A command needs that name as it is. */
+const REFERENCE = /((?:\b[\w./+-]{1,255}@)?\bsha\d+:[0-9a-f]+|(?<!--revision )\bsha256-[0-9a-f]+)/;
+
+/** Rewords a message and splits it. The parts with an odd index are revisions or names of Renders. */
+export function splitAtReferences(text: string): string[] {
+  return reword(text).split(REFERENCE);
+}
+
+function reword(text: string): string {
+  const plain = PHRASES.reduce((result, [phrase, words]) => result.replace(phrase, words), text);
+  return plain[0] === text[0] ? plain : plain.charAt(0).toUpperCase() + plain.slice(1);
+}
