@@ -136,14 +136,15 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
     await page.getByRole("button", { name: "Started" }).press("Enter");
     await rows.nth(1).getByText("Update all forty images").waitFor();
     await openTab(page, "Events");
-    await seeVersion(region("Events"), second);
+    await seeVersion(region("Events"), first);
     await checkPage("events");
   });
 
   await step("the page of a commit that is reverted", async () => {
     await system.repository.git("revert", "--no-commit", second);
     const revert = await system.repository.commit({}, `Revert the images\n\nThis reverts commit ${second}.`);
-    await region("Events").getByRole("link", { name: second.slice(0, 7), exact: true }).first().click();
+    await openTab(page, "History");
+    await region("History").getByRole("link", { name: second.slice(0, 7), exact: true }).first().click();
     await seeVersion(page.locator(".banner").filter({ hasText: "already reverted by" }), revert);
     const host = page.getByRole("link", { name: "Open on github.com" });
     assert.equal(await host.getAttribute("href"), `https://github.com/shop/apps/commit/${second}`);

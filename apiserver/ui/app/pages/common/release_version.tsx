@@ -46,9 +46,10 @@ export function ReleaseMessage(
 function findReferenced(release: Release, reference: string): NamedVersion | undefined {
   const { history = [], renders = [], next, source, renderRef, attemptedRevision } = release.status ?? {};
   const applied = source && renderRef ? { revision: source.revision, renderRef } : [];
-  const render = [next ?? [], renders, history, applied].flat().findLast((one) =>
-    one.revision === reference || one.renderRef.startsWith(reference)
-  );
+  const render =
+    [next ?? [], renders, history, applied].flat().findLast((one) =>
+      one.revision === reference || one.renderRef.startsWith(reference)
+    ) ?? history.findLast(({ equalRevisions }) => equalRevisions?.some(({ revision }) => revision === reference));
   if (render) return findVersion(release, render);
   const changing = [...history, next].find((one) => one?.changedBy?.revision === reference);
   return changing || reference === attemptedRevision ? { revision: reference } : undefined;
