@@ -172,7 +172,9 @@ function findArrival({ changes }: CommitScope, release: Release, age: number): s
     one.results[0] === "Succeeded" && findLastAge(branch, one) <= age
   );
   if (!attempt?.id || findNewestAge(branch, attempt.first) > age) return undefined;
-  return findAttemptEntry(release.status?.history, attempt)?.finishedAt ?? rfc3339(readStartTime(attempt));
+  const time = findAttemptEntry(release.status?.history, attempt)?.finishedAt ?? rfc3339(readStartTime(attempt));
+  // A revert can adopt the rollout of an earlier rollback.
+  return Date.parse(time) < Date.parse(branch.commits[age]!.fetchedAt) ? undefined : time;
 }
 
 /** Whether a pin of the Release, of its step or of its parent selects a version from before the commit. */

@@ -190,6 +190,9 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
   await step("the applications of a commit can be filtered", async () => {
     await open(`commits/${first}?q=reconciliation`);
     await page.getByRole("status").getByText(/^1 of \d+$/).waitFor();
+    // The revert needed no rollout, so there is no time at which the cluster got it.
+    await see(page, /^included in \w{7}\s*$/);
+    assert.equal(await page.locator("p", { hasText: "included in" }).locator("time").count(), 0);
     await checkPage("commit-filtered");
   });
 

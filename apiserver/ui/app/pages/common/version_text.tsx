@@ -11,7 +11,7 @@ export function VersionText({ change, title }: { change: VersionChange; title: s
       {running.join(", ")}
       {rollout && (
         <span class="muted">
-          {" → "}
+          {running.length > 0 && " → "}
           {isAhead(rollout.phase) ? next : <s>{next}</s>} ({rollout.phase})
         </span>
       )}

@@ -14,7 +14,7 @@ export function VersionItems({ change: { running, rollout } }: { change: Version
   const changes = added.map((item) => {
     const isOnly = added.length === 1 && running.length === 1;
     const index = removed.findIndex((one) => isOnly || removeTag(one) === removeTag(item));
-    return `${index < 0 ? "" : `${removed.splice(index, 1)[0]} `}→ ${item} (${rollout!.phase})`;
+    return `${index < 0 ? "" : `${removed.splice(index, 1)[0]} → `}${item} (${rollout!.phase})`;
   });
   const lines = [
     ...changes,
