@@ -1,6 +1,7 @@
 /** Checks in Chromium what the dialogs promise against the CLI's dry run, and against what the cluster then does. */
 import assert from "node:assert/strict";
 import type { Route } from "playwright-core";
+import { formatMessage } from "../../../apiserver/ui/app/pages/common/format.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { NS, startSystem } from "../../harness/system.ts";
 import { checkPromises, convoy } from "../../support/actions/promises.ts";
@@ -21,7 +22,9 @@ Deno.test("a dialog promises what the dry run does, and what the cluster then do
     await answer.and(page.locator("[aria-busy=false]")).waitFor({ state: "attached" });
     await reviewUntil(page, dialog.getByRole("button", { name: button, exact: true, disabled: false }));
     await dialog.getByText("Loading").first().waitFor({ state: "detached" });
-    const printed = [...dryRun.matchAll(/^(?:warning|note): (.*)/gm)].map(([, text]) => text!.toLowerCase());
+    const printed = [...dryRun.matchAll(/^(?:warning|note): (.*)/gm)].map(([, text]) =>
+      formatMessage(text!).toLowerCase()
+    );
     const shown = (await answer.locator(".message").allTextContents()).map((text) => text.toLowerCase());
     // The CLI also reports on its own comparison with the cluster.
     assert.deepEqual(shown, printed.filter((text) => !text.includes("comparing the renders instead")));

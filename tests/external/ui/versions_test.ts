@@ -104,7 +104,8 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
     await seeVersion(dialog, first);
     await seeVersion(dialog.getByRole("list", { name: "Commits" }), second);
     await page.getByLabel("Reason").fill("The jobs are too slow");
-    await checkAccessibility(page, "versions-rollback");
+    await seeVersion(region("What will happen"), first);
+    await checkPage("rollback");
     await confirm(page, "Roll back");
     await untilSucceeded(3);
     assert.equal(await readTag(), "1.0");
@@ -121,6 +122,9 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
     await target.patch(CONFIG_MAPS, settings, { type: "merge", body: { data: { tag: "edited" } } });
     await region("Needs attention").getByText("/data/tag").waitFor();
     await see(page, `Paused by ${USER}`);
+    await preview(page, "Sync", "does not change until it is unpaused");
+    await checkWords();
+    await page.keyboard.press("Escape");
     await checkPage("paused");
   });
 

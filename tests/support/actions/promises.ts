@@ -87,7 +87,7 @@ const ROWS: Row[] = [
   ["confirm a prune", "its cluster has a manual edit"],
   ["roll back a step", "its cluster has a manual edit"],
   ["roll back a step", "its Release is paused", /are paused or pinned/],
-  ["roll back a step", "its set is paused", /until "convoy unpause releaseset/],
+  ["roll back a step", "its set is paused", /until ("convoy unpause releaseset|the ReleaseSet is unpaused)/],
   ["roll back a step", "its Cluster is paused", /are on paused Clusters/],
   ["roll back a step", "its Cluster is frozen", /are on frozen Clusters/],
   ["approve a step", "its cluster has a manual edit"],

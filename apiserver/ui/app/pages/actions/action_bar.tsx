@@ -1,6 +1,7 @@
 /** Offers actions to the users who may perform them, and previews each one before it is sent. @module */
 import { type ComponentChildren, createContext, type JSX } from "preact";
 import { useContext, useEffect, useLayoutEffect, useState } from "preact/hooks";
+import type { Release } from "../../../../../shared/api/mod.ts";
 import { PREVIEW } from "../../../../../shared/api/preview/mod.ts";
 import { OVERRIDE_FREEZE } from "../../../../../shared/api/state/mod.ts";
 import { request, type RequestOptions } from "../../api/client.ts";
@@ -9,7 +10,7 @@ import { apiPath, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { Icon } from "../../components/mod.ts";
 import { useQuery } from "../../router.ts";
 import { Banner, Dialog } from "../common/layout.tsx";
-import { Message } from "../common/message.tsx";
+import { ReleaseMessage } from "../common/release_version.tsx";
 import { DryRunDiffs, DryRunWarnings, useDryRun } from "./dry_run.tsx";
 
 /** The values of a dialog's inputs by name. An input that the user has not changed is absent. */
@@ -35,6 +36,8 @@ export interface Action {
   /** The permission that the action needs. It also determines the path and method of the request. */
   access: Access & { verb: keyof typeof METHODS };
   style?: "primary" | "danger";
+  /** The Release that it changes, so that the server's messages can name its versions. */
+  release?: Release;
   /** The state that the preview depends on. If it changes, the user has to review the action again. */
   basis: unknown;
   /** The pins that a rollback replaces. Once they have changed, another review would go back past another user's choice. */
@@ -239,10 +242,10 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
         <p class="message">{preview.summary}</p>
         {preview.warning && (
           <Banner tone="warn">
-            <Message text={preview.warning} />
+            <ReleaseMessage release={shown.release} text={preview.warning} />
           </Banner>
         )}
-        {hasDryRun && <DryRunWarnings value={dryRun} />}
+        {hasDryRun && <DryRunWarnings value={dryRun} release={shown.release} />}
         {preview.inputs}
         <AffectedObjects list={preview.list} />
         {preview.review
@@ -258,7 +261,7 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
           )
           : error && (
             <Banner tone="bad">
-              <Message text={error} keepsDigests />
+              <ReleaseMessage release={shown.release} text={error} keepsDigests />
             </Banner>
           )}
       </div>

@@ -1,6 +1,7 @@
 /** Sends an action as a dry run, and shows what the API server says that it will do. @module */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import type { Release } from "../../../../../shared/api/mod.ts";
 import { NOTE, type PlannedRollout, type Previewed } from "../../../../../shared/api/preview/mod.ts";
 import { formatNames, parseWarnings } from "../../../../../shared/base/format/mod.ts";
 import { ApiError, toApiError } from "../../api/client.ts";
@@ -8,6 +9,7 @@ import type { Loaded } from "../../api/hooks.ts";
 import { Await, Loading } from "../../components/mod.ts";
 import { DiffView, useDiff } from "../common/diff.tsx";
 import { Banner } from "../common/layout.tsx";
+import { ReleaseMessage } from "../common/release_version.tsx";
 
 interface DryRun {
   warnings: string[];
@@ -49,19 +51,22 @@ export function useDryRun(key: string | undefined, send: (signal: AbortSignal) =
   return state.key === key ? state : {};
 }
 
-export function DryRunWarnings({ value: { data, error } }: { value: Loaded<DryRun> }): JSX.Element {
+export function DryRunWarnings(
+  { value: { data, error }, release }: { value: Loaded<DryRun>; release: Release | undefined },
+): JSX.Element {
   const isRefused = [400, 403, 409, 422].includes(error?.code ?? 0);
   return (
     <section class="stack" aria-label="What will happen" aria-busy={!data && !error}>
       {!data && !error && <Loading />}
       {error && (
         <Banner tone={isRefused ? "bad" : "warn"}>
-          {isRefused ? "The server would refuse this" : "The effects cannot be shown"}: {error.message}
+          {isRefused ? "The server would refuse this" : "The effects cannot be shown"}:{" "}
+          <ReleaseMessage release={release} text={error.message} />
         </Banner>
       )}
       {data?.warnings.map((text) => (
         <Banner key={text} tone={text.startsWith(NOTE) ? "progress" : "warn"}>
-          {toSentence(text.startsWith(NOTE) ? text.slice(NOTE.length) : text)}
+          <ReleaseMessage release={release} text={toSentence(text.startsWith(NOTE) ? text.slice(NOTE.length) : text)} />
         </Banner>
       ))}
     </section>

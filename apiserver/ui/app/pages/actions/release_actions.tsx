@@ -39,7 +39,7 @@ export function releaseActions(release: Release): Action[] {
     target && rollBack(release, target),
     active && release.spec.desiredState === "Running" && restart(release, active),
   ].filter((action) => !!action)
-    .map((action) => withFreezeOverride(action, release));
+    .map((action) => forRelease(action, release));
 }
 
 /** Returns an action for each Render that the Release can be rolled back to, by its name. */
@@ -47,8 +47,12 @@ export function historyActions(release: Release): Map<string, Action> {
   const { metadata, spec, status } = release;
   if (metadata.deletionTimestamp || spec.observeOnly) return new Map();
   return new Map(
-    listRollbackRenders(status).map((row) => [row.renderRef, withFreezeOverride(rollBackTo(release, row), release)]),
+    listRollbackRenders(status).map((row) => [row.renderRef, forRelease(rollBackTo(release, row), release)]),
   );
+}
+
+function forRelease(action: Action, release: Release): Action {
+  return withFreezeOverride({ ...action, release }, release);
 }
 
 function hasUnhandledSync({ metadata, status }: Release): boolean {
@@ -343,5 +347,5 @@ export function objectActions(release: Release, entry: InventoryEntry): Action[]
     }),
     body: ({ reason }) => ({ action: "Restart", workload, renderRef: active.renderRef, reason }),
   };
-  return [withFreezeOverride(action, release)];
+  return [forRelease(action, release)];
 }

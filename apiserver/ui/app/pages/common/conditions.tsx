@@ -5,7 +5,6 @@ import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from ".
 import { type StaleCauses, useStale } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
 import { formatMessage, formatReason } from "./format.ts";
-import { Message } from "./message.tsx";
 import { ReleaseMessage } from "./release_version.tsx";
 import { Time } from "../../components/time.tsx";
 import { TONES } from "../../fleet/model.ts";
@@ -82,8 +81,7 @@ export function formatResult(object: WithConditions, type: string, stopped: stri
 
 function describe(condition: Condition | undefined, release: Release | undefined): JSX.Element | string {
   if (!condition) return "Not reported yet";
-  const props = { text: condition.message, keepsDigests: toneOf(condition) === "bad" };
-  return release ? <ReleaseMessage release={release} {...props} /> : <Message {...props} />;
+  return <ReleaseMessage release={release} text={condition.message} keepsDigests={toneOf(condition) === "bad"} />;
 }
 
 interface ConditionsProps {

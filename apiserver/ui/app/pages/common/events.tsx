@@ -5,7 +5,6 @@ import { useList } from "../../api/hooks.ts";
 import { EVENTS, type KubeObject } from "../../api/resources.ts";
 import { Await, Badge, type Column, Empty, Table } from "../../components/mod.ts";
 import { formatReason } from "./format.ts";
-import { Message } from "./message.tsx";
 import { ReleaseMessage } from "./release_version.tsx";
 import type { ObjectKey } from "./layout.tsx";
 import { Time } from "../../components/time.tsx";
@@ -39,7 +38,7 @@ const listColumns = (release: Release | undefined): Column<Event>[] => [
     sortBy: (e) => e.message,
     cell: (e) => (
       <span class="message">
-        {release ? <ReleaseMessage release={release} text={e.message} /> : <Message text={e.message} />}
+        <ReleaseMessage release={release} text={e.message} />
       </span>
     ),
   },

@@ -26,11 +26,12 @@ export function ValuesVersion({ release, revision }: { release: Release; revisio
 /** Like `Message`, but the Release's own versions have their names and links. */
 export function ReleaseMessage(
   { release, text = "", keepsDigests = false }: {
-    release: Release;
+    release: Release | undefined;
     text: string | undefined;
     keepsDigests?: boolean;
   },
 ): JSX.Element {
+  if (!release) return <Message text={text} keepsDigests={keepsDigests} />;
   return (
     <>
       {splitAtReferences(text).map((part, index) => {
