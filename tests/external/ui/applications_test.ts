@@ -64,9 +64,9 @@ Deno.test("a developer finds a commit, what it waits for, who broke another appl
       await page.getByRole("button", { name }).waitFor();
     }
     await causes.filter({
-      hasText: /^RolledBackpay.*was rolled back.*"Split the payment service" by test: .*missing.yaml/,
+      hasText: /^Rolled backpay.*was rolled back.*"Split the payment service" by test: .*missing.yaml/,
     }).waitFor();
-    await causes.getByText("WaitingForApproval").nth(1).waitFor();
+    await causes.getByText("Waiting for approval", { exact: true }).nth(1).waitFor();
     await causes.nth(6).waitFor({ state: "detached" });
     await checkAccessibility(page, "applications");
     assert.deepEqual(
