@@ -1,6 +1,8 @@
-/** Gives the demo a branch to plan. @module */
+/** Gives the demo a branch, and a Plan for it. @module */
 import { join } from "node:path";
+import { API_VERSION, PLANS } from "../../shared/api/mod.ts";
 import { readAsset } from "../../shared/base/runtime/mod.ts";
+import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { AUTHOR, git } from "./objects.ts";
 
 export const BRANCH = "web-1.5";
@@ -26,4 +28,22 @@ export async function createDemoBranch(repository: string): Promise<void> {
   } finally {
     await Deno.remove(clone, { recursive: true });
   }
+}
+
+/**
+ * Plans the branch, and replaces the Plan of an earlier run. A later commit on `main` makes the Plan outdated.
+ * @param uiUrl the signed-in link to the web UI
+ * @returns the instructions for the user
+ */
+export async function planDemoBranch(client: KubeClient, namespace: string, uiUrl: string): Promise<string> {
+  // Names with dots are reserved for pull requests.
+  const metadata = { namespace, name: BRANCH.replace(".", "-") };
+  await client.delete(PLANS, metadata).catch((error) => hasReason(error, "NotFound") || Promise.reject(error));
+  const spec = { source: { name: "apps" }, ref: BRANCH };
+  await client.create(PLANS, { apiVersion: API_VERSION, kind: PLANS.kind, metadata, spec });
+  const page = new URL(uiUrl);
+  page.pathname += `plans/${namespace}/${metadata.name}`;
+  return `
+The plan of ${BRANCH}, which deletes a CronJob, is also in the web UI:
+  ${page}`;
 }

@@ -15,7 +15,7 @@ import {
   FAILING_PATH,
   readDemoObjects,
 } from "../../demo/objects.ts";
-import { BRANCH, createDemoBranch } from "../../demo/branch.ts";
+import { BRANCH, createDemoBranch, planDemoBranch } from "../../demo/branch.ts";
 import { createProblems, DRIFTED, FAILING, revertDrift } from "../../demo/problems.ts";
 import { preparePromotion, type PromotionOptions } from "../../demo/promotion.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
@@ -177,7 +177,13 @@ Promoting the application checkout through staging, which takes about half a min
   const promotion = preparePromotion(running.admin!, { ...options, uiUrl: ui.url })
     // The rest of the demo is still usable.
     .catch((error) => `Cannot prepare the promotion: ${error.message}`)
-    .then((text) => options.signal.aborted || print(text));
+    .then(async (text) => {
+      if (options.signal.aborted) return;
+      // The promotion's commit would have outdated an earlier Plan.
+      const plan = await planDemoBranch(running.admin!, NAMESPACE, ui.url)
+        .catch((error) => `Cannot prepare the plan: ${error.message}`);
+      if (!options.signal.aborted) print(`${plan}\n${text}`);
+    });
   await running.done.finally(() => ui.close().finally(() => transport.close()));
   if (options.signal.aborted) await promotion;
 }

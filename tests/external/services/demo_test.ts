@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { allConditionsTrue } from "../../../cli/demo/live_table.ts";
 import { BRANCH } from "../../../cli/demo/branch.ts";
 import { AUTHOR, git } from "../../../cli/demo/objects.ts";
-import { type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { type Plan, PLANS, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
@@ -52,6 +52,13 @@ async function planAndMerge(output: string, dir: string): Promise<void> {
   assert.equal(code, 1, out + err);
   for (const part of shown.split("…")) assert.ok(out.includes(part.trim()), `${part}\nis not in\n${out}`);
   assert.match(out, /web:1\.4\.2 -> .*1\.5\.0/);
+
+  const [, name = ""] = /\/ui\/plans\/default\/(.*)#token=/.exec(output) ?? assert.fail(output);
+  const hub = createKubeClient(await kubeconfigFileTransport(join(dir, "kubeconfig")));
+  await eventually(
+    async () => (await hub.get<Plan>(PLANS, { namespace: "default", name })).status?.result === "Changed",
+    { timeout: 60_000, on: "the Plan that the demo links to" },
+  ).finally(() => hub.close());
 
   const client = createKubeClient(await kubeconfigFileTransport(join(dir, "south.kubeconfig")));
   const list = async (api: string, plural: string): Promise<string> =>
