@@ -17,6 +17,7 @@ import { adminKubeconfig } from "../../../tests/support/ui/pages.ts";
 import { readRss, wait } from "../convoy_process.ts";
 import { createRow, reportRows, type Row } from "../rows.ts";
 import { benchDiff } from "./diff.ts";
+import { measureFinding } from "./finding.ts";
 import { type LiveSystem, LOG_LINES_PER_SECOND, startLiveSystem } from "./live.ts";
 import { LARGE_RELEASE, seed } from "./seed.ts";
 import { withTempDir } from "../../build/run.ts";
@@ -95,6 +96,7 @@ async function measureStored(kubeconfig: string, client: KubeClient): Promise<Ro
     changes.push(await measureChange(page, client, round % 2 ? "True" : "False"));
   }
   const fleetFrame = await measureScrolling(page, ".fleet", "scrollLeft");
+  const finding = await measureFinding(page);
   for (let round = 0; round < ROUNDS; round++) {
     await page.goto(new URL(`/ui/releases/default/${LARGE_RELEASE}?tab=objects&layout=table`, page.url()).href, {
       waitUntil: "commit",
@@ -106,6 +108,7 @@ async function measureStored(kubeconfig: string, client: KubeClient): Promise<Ro
     createRow(`Fleet: all ${flags.releases} Releases loaded, median`, percentile(complete, 0.5), "ms", 2_000),
     createRow("Fleet: change visible, slowest", Math.max(...changes), "ms", 1_000),
     createRow("Fleet: frame while scrolling, p95", fleetFrame, "ms", 34),
+    ...finding,
     createRow(`Release: ${flags.objects} inventory entries shown, median`, percentile(opened, 0.5), "ms", 2_000),
     createRow("Release: frame while scrolling, p95", await measureScrolling(page, TREE, "scrollTop"), "ms", 34),
   ];

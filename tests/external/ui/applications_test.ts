@@ -101,8 +101,14 @@ Deno.test("a developer finds a commit, what it waits for, who broke another appl
   });
 
   await t.step("the commit's page leads to its approval, and then to its rollback", async () => {
-    await page.getByRole("searchbox").fill(own.slice(0, 7));
-    await page.getByRole("link", { name: "Where is commit" }).click();
+    await page.keyboard.press("Control+k");
+    await page.keyboard.type("test prices");
+    await page.getByRole("option", { name: `Commit ${own.slice(0, 7)} Round <b>prices</b> test` }).waitFor();
+    await page.keyboard.press("Escape");
+    await page.getByRole("searchbox").fill("split payment");
+    await page.getByRole("list", { name: "Matching commits" }).getByText("Split the payment service").waitFor();
+    await page.getByRole("searchbox").fill(own);
+    await page.keyboard.press("Enter");
     const cart = page.getByRole("region", { name: "default/cart" });
     const dialog = page.getByRole("dialog");
     await page.getByText("Round <b>prices</b>").waitFor();

@@ -186,9 +186,16 @@ testShop("another tenant learns nothing about a commit, even by naming its repos
   const path = `/apis/${API_VERSION}/namespaces/other/releases/own/source?part=report&revision=${commit}`;
   const ann = inProcessTransport(server.handler, { name: "ann", groups: ["system:authenticated"] });
   const read = async () => JSON.parse(await (await ann.request({ method: "GET", path, headers: {} })).text()).report;
+  const search = async () => {
+    const query = path.replace(/\?.*/, `?part=commits&search=${commit!.slice(0, 7)}`);
+    const { commits } = JSON.parse(await (await ann.request({ method: "GET", path: query, headers: {} })).text());
+    return commits.map(({ sha }: { sha: string }) => sha);
+  };
   assert.equal(await read(), null);
+  assert.deepEqual(await search(), []);
   await fleet.apply(GRANTS, "other", { spec: grant });
   await fleet.run(5);
+  assert.deepEqual(await search(), [commit]);
   assert.deepEqual((await read()).applications.map(({ name }: { name: string }) => name), ["own"]);
 });
 
