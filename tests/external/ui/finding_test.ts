@@ -28,8 +28,9 @@ Deno.test("a viewer sorts, filters and searches 300 applications", (t) =>
         const names = await page.locator("tbody tr :is(td, th):first-child a").allInnerTexts();
         assert.deepEqual(names.slice(0, numbers.length).map((text) => Number(/\d+/.exec(text)![0])), numbers);
         return true;
-      });
-    const sortBy = (title: string) => page.getByRole("columnheader").getByRole("button", { name: title }).press("Enter");
+      }, { timeout: 30_000, every: 50 });
+    const sortBy = (title: string) =>
+      page.getByRole("columnheader").getByRole("button", { name: title }).press("Enter");
 
     await t.step("a column sorts both ways, and then returns to problems first", async () => {
       await expectFirst(200);

@@ -25,7 +25,7 @@ export function Filter({ name, all, options, format = (value) => value }: Filter
     () =>
       [...value ? new Set(options).add(value) : options].sort(collator.compare)
         .map((one) => <option key={one} value={one}>{format(one)}</option>),
-    [options, options.has(value) || value],
+    [options, !value || options.has(value) || value],
   );
   if (children.length === 0) return null;
   return (

@@ -1,7 +1,7 @@
 /** The columns of the Fleet's list. @module */
 import { OVERALL_STATES, parseVersionChange } from "../../../../shared/api/state/mod.ts";
 import { RELEASES } from "../api/resources.ts";
-import { Badge, type Column, Icon } from "../components/mod.ts";
+import { Badge, type Column, Icon, NameLink } from "../components/mod.ts";
 import { Time } from "../components/time.tsx";
 import { formatCluster } from "../pages/common/format.ts";
 import { Version } from "../pages/common/version.tsx";
@@ -12,9 +12,11 @@ import { type FleetRelease, SIGNAL_TITLES, TONES } from "./model.ts";
 export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
   {
     title: "Release",
-    width: "18%",
+    width: "20%",
     sortBy: ({ metadata }) => metadata.name,
-    cell: ({ metadata: { namespace = "", name } }) => <a href={objectHref(RELEASES, namespace, name)}>{name}</a>,
+    cell: ({ metadata: { namespace = "", name } }) => (
+      <NameLink href={objectHref(RELEASES, namespace, name)} name={name} />
+    ),
   },
   {
     title: "Namespace",
@@ -45,7 +47,7 @@ export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
   },
   ...SIGNAL_TITLES.map((title, i) => ({
     title,
-    width: "56px",
+    width: "60px",
     isSecondary: true,
     cell: ({ tones, statuses }: FleetRelease) => (
       <span class={`signal tone-${tones[i]}`} title={statuses[i]}>

@@ -2,7 +2,7 @@
 import { SET_LABEL } from "./applications.ts";
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { Icon, type Sortable, SortHeader, useSorted, useViewport, visibleRange } from "../components/mod.ts";
+import { Icon, NameLink, type Sortable, SortHeader, useSorted, useViewport, visibleRange } from "../components/mod.ts";
 import { isAhead, parseOrigin } from "../../../../shared/api/state/mod.ts";
 import { Time } from "../components/time.tsx";
 import { objectHref, withQuery } from "../router.ts";
@@ -36,7 +36,9 @@ interface Layout {
 function selectLayout(width: number, columns: number, nameLength: number): Layout {
   const { character, padding, versions, max } = NAME_WIDTH;
   const wanted = Math.min(max, Math.ceil(nameLength * character) + padding + (columns > 1 ? versions : 0));
-  const headerWidth = width < 600 ? 100 : Math.max(200, Math.min(wanted, width - columns * MIN_COLUMN_WIDTHS.wide));
+  const headerWidth = width < 600
+    ? Math.min(Math.max(116, wanted - versions), width - MIN_COLUMN_WIDTHS.wide)
+    : Math.max(200, Math.min(wanted, width - columns * MIN_COLUMN_WIDTHS.wide));
   if (width - headerWidth - columns * FEW_COLUMNS_WIDTH >= MIN_CHANGE_WIDTH) {
     return { density: "wide", headerWidth, columnWidth: FEW_COLUMNS_WIDTH, hasChanges: true };
   }
@@ -59,7 +61,7 @@ export function Grid({ rows: unsorted, columns }: { rows: Line[]; columns: Line[
   const [firstRow, endRow] = visibleRange(top, height, ROW_HEIGHT, rows.length);
   const [firstColumn, endColumn] = visibleRange(left, width - headerWidth, columnWidth, columns.length);
   const props = { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth, hasChanges };
-  // The links depend on the query.
+  // The links depend on the query, and `useSorted` renders this component again when that changes.
   const table = useMemo(() => <GridTable {...props} />, [...Object.values(props), location.search]);
   return (
     <div
@@ -186,15 +188,13 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
       <div class="application">
         {hasSet
           ? (
-            <a
-              class="truncate"
+            <NameLink
+              name={name}
               href={objectHref(RELEASE_SETS, metadata.namespace!, name)}
               title={`Show the pipeline of ${name}`}
-            >
-              {name}
-            </a>
+            />
           )
-          : <a class="truncate" href={href} title={`Show only application ${name}`}>{name}</a>}
+          : <NameLink name={name} href={href} title={`Show only application ${name}`} />}
         {counts.length > 1 && (
           <span
             class="version version-1"

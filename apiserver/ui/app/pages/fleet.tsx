@@ -55,8 +55,8 @@ export function FleetPage(): JSX.Element {
     clusters: new Set(list.data?.map(({ cluster }) => cluster)),
     labels: listLabels([...sets.data ?? [], ...list.data ?? []]),
   }), [list.data, sets.data]);
-  const releases = found.flatMap(({ releases }) => releases);
-  const clusters = new Set(releases.map(({ cluster }) => cluster));
+  const releases = useMemo(() => listReleases(found), [found]);
+  const clusters = useMemo(() => new Set(releases.map(({ cluster }) => cluster)), [releases]);
   const surroundings = useSurroundings(namespace, list.data, sets.data, stale);
   const isFiltered = Boolean(query.trim() || label || cluster || application);
   const problems = useMemo(() => findProblems(found, surroundings, isFiltered), [found, surroundings]);
@@ -115,6 +115,10 @@ export function FleetPage(): JSX.Element {
   );
 }
 
+function listReleases(applications: readonly FleetApplication[]): FleetRelease[] {
+  return applications.flatMap(({ releases }) => releases);
+}
+
 /** @param filterKey a change scrolls to the start */
 function Fleet(
   { found, problems, surroundings, isList, filterKey, anyRelease }: {
@@ -127,31 +131,37 @@ function Fleet(
   },
 ): JSX.Element {
   const state = parseStateFilter(useQuery("state")[0]);
-  const select = (all: FleetApplication[]): FleetApplication[] => state ? filterByState(all, state) : all;
   const [id] = useQuery("problem");
-  const listed = (state ? findProblems(select(found), surroundings, true) : problems).problems
-    .filter(({ isEffect }) => !isEffect);
-  const problem = listed.find((one) => one.id === id);
-  const matching = select(markFailingParents(found, problems));
-  const shown = problem ? filterByProblem(matching, problem) : matching;
-  const deployed = shown.filter((one) => !isRoot(one));
-  const releases = shown.flatMap(({ releases }) => releases);
+  const { listed, problem, deployed, releases } = useMemo(() => {
+    const select = (all: FleetApplication[]): FleetApplication[] => state ? filterByState(all, state) : all;
+    const listed = (state ? findProblems(select(found), surroundings, true) : problems).problems
+      .filter(({ isEffect }) => !isEffect);
+    const problem = listed.find((one) => one.id === id);
+    const matching = select(markFailingParents(found, problems));
+    const shown = problem ? filterByProblem(matching, problem) : matching;
+    return { listed, problem, deployed: shown.filter((one) => !isRoot(one)), releases: listReleases(shown) };
+  }, [found, problems, state, id]);
+  const results = useMemo(
+    () =>
+      isList || deployed.length === 0
+        ? (
+          <Table
+            label="Releases"
+            columns={RELEASE_COLUMNS}
+            rows={sortByUrgency(releases)}
+            rowKey={({ metadata }) => metadata.uid!}
+            virtual
+          />
+        )
+        : <Grid {...buildGrid(deployed)} />,
+    [isList, releases],
+  );
   return (
     <>
       <Filters found={found} state={state} problems={problems} problem={problem && formatReason(problem.reason)} />
       <Causes problems={problem ? [problem] : listed} applications={found} />
       <div class="fleet-results" key={`${filterKey} ${state} ${problem?.id}`}>
-        {releases.length === 0 ? <NoMatch anyRelease={anyRelease} /> : isList || deployed.length === 0
-          ? (
-            <Table
-              label="Releases"
-              columns={RELEASE_COLUMNS}
-              rows={sortByUrgency(releases)}
-              rowKey={({ metadata }) => metadata.uid!}
-              virtual
-            />
-          )
-          : <Grid {...buildGrid(deployed)} />}
+        {releases.length === 0 ? <NoMatch anyRelease={anyRelease} /> : results}
       </div>
     </>
   );
@@ -173,10 +183,15 @@ function Filters(
     useQuery("problem")[1],
   ]] as const;
   const toggle = (word: StateWord): void => setState(word === state ? "" : word.toLowerCase());
-  const applications = found.filter((one) =>
-    !isRoot(one) && (one.set || !one.releases.every((release) => isRepeatingParent(release, problems)))
-  );
-  const flagged = found.flatMap(({ releases }) => releases.filter(({ words }) => words.length > 1));
+  const { totals, flagged } = useMemo(() => {
+    const applications = found.filter((one) =>
+      !isRoot(one) && (one.set || !one.releases.every((release) => isRepeatingParent(release, problems)))
+    );
+    return {
+      totals: new Map(OVERALL_STATES.map((name) => [name, filterByState(applications, name).length])),
+      flagged: found.flatMap(({ releases }) => releases.filter(({ words }) => words.length > 1)),
+    };
+  }, [found, problems]);
   const flags = FLAGS.filter((flag) => flag !== "Paused" && flag !== "Drifted" && flag !== "Differing")
     .map((flag) => [flag, flagged.filter((release) => hasState(release, flag)).length] as const)
     .filter(([flag, total]) => total > 0 || flag === state);
@@ -187,7 +202,7 @@ function Filters(
         {OVERALL_STATES.filter((name) => !["Differing", "Uncompared"].includes(name) || name === state || isObserving)
           .map((name) => {
             const tone = TONES[name];
-            const total = filterByState(applications, name).length;
+            const total = totals.get(name)!;
             return (
               <button
                 key={name}
@@ -258,7 +273,7 @@ function SearchBox(): JSX.Element {
         type="search"
         aria-label="Filter the fleet"
         aria-keyshortcuts="/"
-        placeholder="Name, image, author or label=value"
+        placeholder="Filter by name, image or label"
         value={value}
         onInput={(event) => setValue(event.currentTarget.value)}
         onKeyDown={({ key }) => {

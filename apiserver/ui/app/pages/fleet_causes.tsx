@@ -7,7 +7,7 @@ import { countAffected, type Problem, type ProblemObject } from "../../../../sha
 import { formatNames } from "../../../../shared/base/format/mod.ts";
 import { useGet } from "../api/hooks.ts";
 import { apiPath, CLUSTERS, RELEASE_SETS, RELEASES, SOURCE_RESOURCES } from "../api/resources.ts";
-import { Badge } from "../components/mod.ts";
+import { Badge, NameLink } from "../components/mod.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
 import { releaseActions } from "./actions/release_actions.tsx";
 import { formatMessage, formatReason } from "./common/format.ts";
@@ -96,7 +96,7 @@ function ObjectLink({ object }: { object: ProblemObject }): JSX.Element {
   const { kind, name } = object;
   const text = kind.startsWith("Release") ? nameObject(object) : `${kind} ${name}`;
   const page = findPage(object);
-  return page ? <a class="truncate" href={page}>{text}</a> : <strong class="truncate">{text}</strong>;
+  return page ? <NameLink href={page} name={text} /> : <strong class="truncate">{text}</strong>;
 }
 
 /** An action changes one object, so a problem of several has only a link. */

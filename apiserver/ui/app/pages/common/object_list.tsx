@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import type { Loaded } from "../../api/hooks.ts";
 import type { KubeObject, Resource } from "../../api/resources.ts";
-import { Await, type Column, Empty, Filter, listLabels, Table, type Tone } from "../../components/mod.ts";
+import { Await, type Column, Empty, Filter, listLabels, NameLink, Table, type Tone } from "../../components/mod.ts";
 import { objectHref, useQuery, withQuery } from "../../router.ts";
 import { createMatcher } from "../../search/matcher.ts";
 import { toneOf, type WithConditions } from "./conditions.tsx";
@@ -72,9 +72,9 @@ export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectL
       width: "20%",
       sortBy: ({ metadata }) => metadata.name,
       cell: (object) => (
-        <a href={href(object)} title={object.metadata.name}>
-          <strong>{object.metadata.name}</strong>
-        </a>
+        <strong>
+          <NameLink href={href(object)} name={object.metadata.name} />
+        </strong>
       ),
     },
     {
