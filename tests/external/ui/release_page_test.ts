@@ -6,7 +6,7 @@ import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { inWave } from "../../harness/simulated_release.ts";
 import { CONFIG_MAPS, hasCondition, NS, startSystem } from "../../harness/system.ts";
 import { checkAccessibility, startBrowser } from "../../support/ui/browser.ts";
-import { adminKubeconfig, confirm, openSection, openTab, preview, see } from "../../support/ui/pages.ts";
+import { adminKubeconfig, confirm, openSection, openTab, preview, reviewUntil, see } from "../../support/ui/pages.ts";
 
 const MARKUP = "Add <img src=x onerror=alert(1)> to the cart";
 const HOOK = `apiVersion: batch/v1
@@ -237,10 +237,20 @@ Deno.test("the Release page shows observed objects, and Sync deploys the preview
   await confirm(page, "Sync");
   await system.untilRolledOut("shop");
 
-  await system.repository.commit({ "shop/settings.yaml": configMap("settings", { currency: "USD" }, NS) });
+  await system.repository.commit({
+    "shop/settings.yaml": configMap("settings", { currency: "USD" }, NS),
+    "shop/flags.yaml": configMap("flags", {}, NS),
+  });
   await openSection(page, "Fleet");
   await page.getByRole("link", { name: "Sync", exact: true }).click();
   await see(page, /^\+ .*currency: USD/);
+  // Enter in the search box does not confirm the action, and the search does not outlive the dialog.
+  await reviewUntil(page, page.getByRole("dialog").getByRole("button", { name: "Sync", disabled: false }));
+  await page.getByLabel("Search the diff").fill("flags");
+  await page.keyboard.press("Enter");
+  await see(page, "1 of 2 objects");
+  assert.ok(await page.getByRole("button", { name: "Cancel" }).isEnabled());
+  assert.doesNotMatch(page.url(), /flags/);
   await confirm(page, "Sync");
   await system.untilRolledOut("shop");
 
