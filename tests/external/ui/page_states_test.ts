@@ -130,7 +130,7 @@ Deno.test("Unpin and Unpause name the drift that they revert, and a source revis
 
     await using browser = await startBrowser();
     const page = await browser.open(await server.adminKubeconfig(), "/ui/releases/default/shop");
-    const differs = "The source is at v2, but the deployed revision is v1.";
+    const differs = "The source is at v2, but the deployed version is v1.";
     await see(page, "/spec/replicas");
     await preview(page, "Unpin", "web: /spec/replicas");
     await see(page, differs);

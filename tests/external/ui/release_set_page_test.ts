@@ -108,7 +108,7 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
   await checkAccessibility(page, "cluster");
 
   await openSection(page, "Sources");
-  await page.getByRole("row").nth(1).getByText("RefNotFound").waitFor();
+  await page.getByRole("row").nth(1).getByText("Ref not found").waitFor();
   await checkAccessibility(page, "sources");
   await page.getByRole("link", { name: "apps", exact: true }).click();
   await page.getByRole("region", { name: "Latest commit" }).getByText("Deploy the shop").waitFor();

@@ -1,6 +1,5 @@
 /** Shows a state as a shape, a word and a color. @module */
 import type { ComponentChildren, JSX } from "preact";
-import { formatMessage, formatReason } from "../pages/common/format.ts";
 import { Icon } from "./icon.tsx";
 
 export type Tone = "ok" | "bad" | "warn" | "progress" | "paused" | "unknown" | "stale";
@@ -36,17 +35,4 @@ export function conditionTone(type: string, condition: SignalCondition | undefin
   if (/^(Suspended|Paused|Retired|ObserveOnly|Pinned|Frozen)$/.test(condition?.reason ?? "")) return "paused";
   if (condition?.status !== "False") return "unknown";
   return type === "InSync" ? "warn" : "bad";
-}
-
-/** Shows a condition's reason. `stale` is the cause from `useStale`, which takes precedence over the stored result. */
-export function SignalBadge(
-  { type, condition, stale }: { type: string; condition: SignalCondition | undefined; stale?: string | undefined },
-): JSX.Element {
-  const text = formatReason(condition?.reason ?? condition?.status ?? "Unknown");
-  if (stale) return <Badge tone="stale" title={stale}>Stale, was {text}</Badge>;
-  return (
-    <Badge tone={conditionTone(type, condition)} title={condition?.message && formatMessage(condition.message)}>
-      {text}
-    </Badge>
-  );
 }

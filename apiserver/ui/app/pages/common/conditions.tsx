@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
 import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import { type StaleCauses, useStale } from "../../api/hooks.ts";
-import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
+import { Badge, conditionTone, type SignalCondition, type Tone } from "../../components/mod.ts";
 import { formatMessage, formatReason } from "./format.ts";
 import { ReleaseMessage } from "./release_version.tsx";
 import { Time } from "../../components/time.tsx";
@@ -54,6 +54,19 @@ export function toneOf(condition: Condition | undefined): Tone {
 export function ConditionBadge({ condition }: { condition: Condition | undefined }): JSX.Element {
   const title = condition && formatMessage(condition.message);
   return <Badge tone={toneOf(condition)} title={title}>{formatReason(condition?.reason ?? "Unknown")}</Badge>;
+}
+
+/** Shows a condition's reason. `stale` is the cause from `useStale`, which takes precedence over the stored result. */
+export function SignalBadge(
+  { type, condition, stale }: { type: string; condition: SignalCondition | undefined; stale?: string | undefined },
+): JSX.Element {
+  const text = formatReason(condition?.reason ?? condition?.status ?? "Unknown");
+  if (stale) return <Badge tone="stale" title={stale}>Stale, was {text}</Badge>;
+  return (
+    <Badge tone={conditionTone(type, condition)} title={condition?.message && formatMessage(condition.message)}>
+      {text}
+    </Badge>
+  );
 }
 
 /** Returns why the status of Clusters and sources is stale, which is when the controller manager has stopped. */

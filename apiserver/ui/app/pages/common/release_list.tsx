@@ -15,9 +15,9 @@ import {
 } from "../../../../../shared/api/state/mod.ts";
 import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts";
 import { RELEASES } from "../../api/resources.ts";
-import { type Column, SignalBadge, SIGNALS } from "../../components/mod.ts";
+import { type Column, SIGNALS } from "../../components/mod.ts";
 import { getMemberStep } from "../../fleet/model.ts";
-import { findCondition, SIGNAL_TITLES, StateBadge } from "./conditions.tsx";
+import { findCondition, SIGNAL_TITLES, SignalBadge, StateBadge } from "./conditions.tsx";
 import { formatCluster } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
 import { locateVersions, Version } from "./version.tsx";

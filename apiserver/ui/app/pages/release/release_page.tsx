@@ -19,10 +19,10 @@ import {
   RELEASE_SETS,
   RELEASES,
 } from "../../api/resources.ts";
-import { Await, PageHeader, SignalBadge, SIGNALS } from "../../components/mod.ts";
+import { Await, PageHeader, SIGNALS } from "../../components/mod.ts";
 import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { releaseActions } from "../actions/release_actions.tsx";
-import { findCondition, SIGNAL_TITLES, StateBadge } from "../common/conditions.tsx";
+import { findCondition, SIGNAL_TITLES, SignalBadge, StateBadge } from "../common/conditions.tsx";
 import { Events } from "../common/events.tsx";
 import { type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
 import { getSourceObjectRef, ObjectLink, type ObjectRef } from "../common/links.tsx";

@@ -18,7 +18,7 @@ import {
 import type { Action, Form } from "../actions/action_bar.tsx";
 import { ExpirySelect, readExpiry } from "../actions/expiry.tsx";
 import { Fields } from "../common/layout.tsx";
-import { Revision } from "./revision.tsx";
+import { findRepository, Revision } from "./revision.tsx";
 import { getAccess, type SetAction } from "./set_action.ts";
 import { formatClusterNames } from "./steps.ts";
 import { describeVersion } from "./wording.ts";
@@ -181,7 +181,15 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
           [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} step={step} />,
         }}
       />
-      {isChange && revision && <CommitList resource={RELEASE_SETS} owner={set.metadata} from={revision} to={to} />}
+      {isChange && revision && (
+        <CommitList
+          resource={RELEASE_SETS}
+          owner={set.metadata}
+          repository={findRepository(set, to)}
+          from={revision}
+          to={to}
+        />
+      )}
     </div>
   );
 }

@@ -14,7 +14,7 @@ import { Loading } from "../../components/mod.ts";
 import { createReader } from "../common/diff_reader.ts";
 import { Report } from "../common/report.tsx";
 import { Banner } from "../common/layout.tsx";
-import { Revision } from "./revision.tsx";
+import { findRepository, Revision } from "./revision.tsx";
 import { toApiError } from "../../api/client.ts";
 import { type Loaded, useList } from "../../api/hooks.ts";
 import { GROUP, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
@@ -35,7 +35,7 @@ export function Review(
       <div class="step-note tone-progress">
         <Revision set={set} id={revision} />
       </div>
-      <LoadedCommits {...range} namespace={set.metadata.namespace} />
+      <LoadedCommits {...range} repository={findRepository(set, revision)} namespace={set.metadata.namespace} />
       {next && !hasSameContent(set, step, next, revision) && (
         <Banner tone="warn">
           Version {describeRevision(set, next)} has arrived since you opened this review. It needs its own approval.

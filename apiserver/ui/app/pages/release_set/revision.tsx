@@ -9,9 +9,18 @@ import {
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
 import { formatVersion } from "../common/format.ts";
-import { Version } from "../common/version.tsx";
+import { Version, type VersionProps } from "../common/version.tsx";
 import { Images } from "./images.tsx";
 import { needsRevisionId } from "./wording.ts";
+
+/** Returns the GitRepository of a revision's commits, unless they can come from several. */
+export function findRepository(set: ReleaseSet, id: string): VersionProps["repository"] {
+  const [first, ...rest] = listShownSources(getRevision(set, id)).filter(({ kind }) => kind === "GitRepository")
+    .map(({ name, namespace = set.metadata.namespace! }) => ({ namespace, name }));
+  return rest.every(({ namespace, name }) => namespace === first!.namespace && name === first!.name)
+    ? first
+    : undefined;
+}
 
 /** With `step`, it also lists the images and the chart. With `current`, it lists those that run in that step. */
 export function Revision(
