@@ -115,10 +115,11 @@ Deno.test("an approver finds, approves and rolls back a step of a long pipeline,
   const boxes = await Promise.all(cards.map(async (card) => (await card.boundingBox())!));
   assert.deepEqual(boxes.map(({ y }) => y), Array(6).fill(boxes[0]!.y));
   assert.ok(boxes[5]!.x + boxes[5]!.width <= 1440, "the step that waits is in view");
-  assert.doesNotMatch(await pipeline.innerText(), /\b[0-9a-f]{12}\b|WaitingFor|convoy |spec\./);
+  assert.doesNotMatch(await viewer.locator("main").innerText(), /\b[0-9a-f]{12}\b|WaitingFor|convoy |spec\./);
 
   await page.getByRole("link", { name: "Review" }).press("Enter");
   await dialog.getByText(`Approves step 6 (${STEP}), which has 6 clusters`).waitFor();
+  for (const i of [0, 9, 39]) await dialog.getByText(new RegExp(`service-${i}:1.*service-${i}:2`)).first().waitFor();
   await page.keyboard.press("Escape");
   await checkBothWidths(page, "pipeline-six-steps");
   const production = page.getByRole("group", { name: `step 6 (${STEP})` });

@@ -9,12 +9,13 @@ import {
   reportApproval,
   type StepReport,
 } from "../../../../../shared/api/preview/mod.ts";
-import { describeRevision, hasSameContent, listSteps } from "../../../../../shared/api/state/mod.ts";
+import { hasSameContent, listSteps } from "../../../../../shared/api/state/mod.ts";
 import { Loading } from "../../components/mod.ts";
 import { createReader } from "../common/diff_reader.ts";
 import { Report } from "../common/report.tsx";
 import { Banner } from "../common/layout.tsx";
 import { findRepository, Revision } from "./revision.tsx";
+import { describeVersion } from "./wording.ts";
 import { toApiError } from "../../api/client.ts";
 import { type Loaded, useList } from "../../api/hooks.ts";
 import { GROUP, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
@@ -38,7 +39,8 @@ export function Review(
       <LoadedCommits {...range} repository={findRepository(set, revision)} namespace={set.metadata.namespace} />
       {next && !hasSameContent(set, step, next, revision) && (
         <Banner tone="warn">
-          Version {describeRevision(set, next)} has arrived since you opened this review. It needs its own approval.
+          A newer version,{" "}
+          {describeVersion(set, next)}, has arrived since you opened this review. It needs its own approval.
         </Banner>
       )}
       {!data && !error && <Loading />}

@@ -31,6 +31,7 @@ const PHRASES: readonly (readonly [RegExp, string])[] = [
   [/(?<=aiting for )convoy sync/g, "a manual sync"],
   [/convoy status shows why/g, "their Releases show why"],
   [/(?:suspended|paused) by spec\.suspend/g, "paused"],
+  [/ \(onChange: Queue\)/g, ""],
   [/window in spec\.strategy\.\S*windows/g, "deployment window"],
 ];
 
