@@ -7,6 +7,7 @@ import { System } from "../../../tests/harness/system.ts";
 import { startConvoy } from "../convoy_process.ts";
 
 export const LOG_LINES_PER_SECOND = 10_000;
+export const GRAPH_OBJECTS = 2_000;
 /** With its ReplicaSet and its Namespace, each Deployment makes 50 objects. */
 const REPLICAS = 47;
 
@@ -18,7 +19,16 @@ export interface LiveSystem {
   objects: number;
 }
 
-/** Rolls out the Releases `large` and `noisy`. The caller disposes of the system. */
+/** Returns Namespaces named PREFIX-N with a Deployment each. With their Pods, they make at least `objects` objects. */
+export function buildTeams(prefix: string, objects: number): { manifests: string; objects: number } {
+  const teams = Array.from({ length: Math.ceil(objects / (REPLICAS + 3)) }, (_, i) => `${prefix}-${i}`);
+  const manifests = teams.flatMap((
+    name,
+  ) => [namespace(name), deployment("web", { namespace: name, replicas: REPLICAS })]);
+  return { manifests: manifests.join("---\n"), objects: teams.length * (REPLICAS + 3) };
+}
+
+/** Rolls out the Releases `large` and `noisy`, and commits the folder `graph`. The caller disposes of the system. */
 export async function startLiveSystem(dir: string, objects: number): Promise<LiveSystem> {
   const convoy = await startConvoy(dir);
   let sim: SimClusters | undefined;
@@ -29,13 +39,11 @@ export async function startLiveSystem(dir: string, objects: number): Promise<Liv
   try {
     sim = await startSimClusters({ names: ["c1"], delays: { ready: 0 }, logger: silentLogger });
     const system = new System(dir, convoy.client, convoy.ready, sim, await TestRepository.create(dir), stop);
-    const teams = Array.from({ length: Math.ceil(objects / (REPLICAS + 3)) }, (_, i) => `team-${i}`);
+    const large = buildTeams("team", objects);
     const rate = `annotations: {convoy.kumodo.io/simulated-log-rate: "${LOG_LINES_PER_SECOND}"}`;
     await system.repository.commit({
-      "large/all.yaml": teams.flatMap((name) => [
-        namespace(name),
-        deployment("web", { namespace: name, replicas: REPLICAS }),
-      ]).join("---\n"),
+      "large/all.yaml": large.manifests,
+      "graph/all.yaml": buildTeams("graph", GRAPH_OBJECTS).manifests,
       "noisy/api.yaml": deployment("api", { namespace: "default" }).replace(
         "metadata: {labels",
         `metadata: {${rate}, labels`,
@@ -47,7 +55,7 @@ export async function startLiveSystem(dir: string, objects: number): Promise<Liv
       await system.addRelease(name);
       await system.untilRolledOut(name, 600_000);
     }
-    return { system, pid: convoy.pid, objects: teams.length * (REPLICAS + 3) };
+    return { system, pid: convoy.pid, objects: large.objects };
   } catch (error) {
     await stop();
     throw error;

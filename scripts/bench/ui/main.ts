@@ -18,8 +18,10 @@ import { readRss, wait } from "../convoy_process.ts";
 import { createRow, reportRows, type Row } from "../rows.ts";
 import { benchDiff } from "./diff.ts";
 import { measureFinding } from "./finding.ts";
+import { measureGraph } from "./graph.ts";
 import { type LiveSystem, LOG_LINES_PER_SECOND, startLiveSystem } from "./live.ts";
 import { LARGE_RELEASE, seed } from "./seed.ts";
+import { measureScrolling, percentile, waitFor } from "./timing.ts";
 import { withTempDir } from "../../build/run.ts";
 import { createCommand, integerAtLeast } from "../../command.ts";
 
@@ -35,32 +37,6 @@ const flags = createCommand("bench:ui", "Benchmark the web UI in Chromium.")
 
 const ROUNDS = 5;
 const TREE = '[aria-label="Objects"].scroller';
-const percentile = (values: number[], p: number) => values.toSorted((a, b) => a - b)[Math.floor(values.length * p)]!;
-
-/** Waits for an element, and returns the milliseconds since the page started to load. */
-async function waitFor(page: Page, selector: string): Promise<number> {
-  const found = `document.querySelector(${JSON.stringify(selector)})`;
-  return await page.evaluate<number>(`new Promise((resolve, reject) => {
-    setTimeout(() => reject(new Error(${JSON.stringify(`${selector} did not appear`)})), 60000);
-    const check = () => ${found} ? resolve(performance.now()) : requestAnimationFrame(check);
-    check();
-  })`);
-}
-
-/** Scrolls by 120 pixels in each of 120 frames, and returns the 95th percentile of the frame time. */
-async function measureScrolling(page: Page, selector: string, axis: "scrollTop" | "scrollLeft"): Promise<number> {
-  const frames = await page.evaluate<number[]>(`(async () => {
-    const element = document.querySelector(${JSON.stringify(selector)}), times = [];
-    for (let last = await new Promise(requestAnimationFrame); times.length < 120;) {
-      element.${axis} += 120;
-      const now = await new Promise(requestAnimationFrame);
-      times.push(now - last);
-      last = now;
-    }
-    return times;
-  })()`);
-  return percentile(frames, 0.95);
-}
 
 /** Returns the milliseconds from the start of a status write until the Fleet shows it. */
 async function measureChange(page: Page, client: KubeClient, status: string): Promise<number> {
@@ -174,7 +150,7 @@ async function benchLive(dir: string): Promise<Row[]> {
   await using browser = await startBrowser();
   const page = await browser.open(await adminKubeconfig(system));
   await waitFor(page, ".shell");
-  return [...await measureTree(page, live), ...await measureLog(page, live)];
+  return [...await measureTree(page, live), ...await measureLog(page, live), ...await measureGraph(page, system)];
 }
 
 async function benchStored(dir: string): Promise<Row[]> {

@@ -84,7 +84,7 @@ export function listObjectProblems(entry: InventoryEntry, stale: Staleness = {})
   const managers = drift?.changedBy?.map(({ manager }) => manager).join(", ");
   // The Release has not applied an observed object, so the source may have changed instead.
   const difference = isObserved(entry)
-    ? `differs from the Render in ${fields}${managers ? ` (managed by ${managers})` : ""}`
+    ? `differs from its manifest in ${fields}${managers ? ` (managed by ${managers})` : ""}`
     : `${fields} changed${managers ? ` by ${managers}` : ""}`;
   return [...problems, difference];
 }

@@ -1,6 +1,8 @@
 /** Tests the graph of a Release's objects in Chromium, against all roles and a simulated cluster. */
 import assert from "node:assert/strict";
+import { API_VERSION } from "../../../shared/api/mod.ts";
 import { parseYaml, toYaml } from "../../../shared/base/yaml/mod.ts";
+import { allowParents } from "../../harness/fixtures/plans.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { CONFIG_MAPS, NS, startSystem, targetResource } from "../../harness/system.ts";
 import { eventually } from "../../support/base/mod.ts";
@@ -19,6 +21,12 @@ Deno.test("the graph shows what goes wrong, and leads to its log and its diff", 
   const step = async (name: string, run: () => Promise<void>) => assert.ok(await t.step(name, run));
   const cluster = system.cluster();
   await system.repository.commit({
+    "parent/shop.yaml": toYaml({
+      apiVersion: API_VERSION,
+      kind: "Release",
+      metadata: { name: "shop", namespace: NS },
+      spec: { cluster: { name: "c1" }, source: { git: { repository: "apps", path: "shop" } } },
+    }),
     "shop/namespace.yaml": namespace(),
     "shop/worker.yaml": deployment(WORKER),
     "shop/api.yaml": deployment("api", { replicas: 2 }),
@@ -27,7 +35,9 @@ Deno.test("the graph shows what goes wrong, and leads to its log and its diff", 
     "shop/flags.yaml": Array.from({ length: 60 }, (_, i) => configMap(`flags-${i + 10}`, {})).join("---\n"),
   });
   await system.addRepository();
-  await system.addRelease("shop");
+  await allowParents(system);
+  await system.addRelease("parent", { cluster: "convoy-hub", spec: { hub: { scope: "Fleet" } } });
+  await system.untilRolledOut("parent");
   await system.untilRolledOut("shop");
   const kubeconfig = await adminKubeconfig(system);
   const page = await browser.open(kubeconfig, "/ui/releases/default/shop?tab=objects");
@@ -52,6 +62,11 @@ Deno.test("the graph shows what goes wrong, and leads to its log and its diff", 
   });
 
   await step("a crashing Pod and a manual edit come first, without a reload", async () => {
+    // An earlier crash would fail the rollout, whose retry would revert the edit.
+    await eventually(
+      async () => (await system.inventory("shop")).inventory?.every(({ pods }) => !pods || pods.phase === "Stable"),
+      { timeout: 120_000, every: 500, on: "the Pods have stayed up" },
+    );
     cluster.faults.set({ crash: [{ kind: "Deployment", name: WORKER }] });
     const target = await cluster.client();
     const body = { data: { currency: "USD" } };
@@ -100,6 +115,15 @@ Deno.test("the graph shows what goes wrong, and leads to its log and its diff", 
     await page.getByLabel("Search objects").fill("");
     await page.getByLabel("Problems only").check();
     await eventually(async () => await page.getByRole("treeitem").count() === 5, { on: "only the problems" });
+  });
+
+  await step("a parent leads to its failing child, and on to the Pod", async () => {
+    await page.goto(new URL("parent?tab=objects", page.url()).href);
+    await card(/^Release shop Degraded/).click();
+    await panel.getByRole("link", { name: "Live" }).click();
+    await panel.getByText("path: shop").waitFor();
+    await panel.getByRole("link", { name: "Open Release" }).click();
+    await card(/^Pod .* CrashLoopBackOff/).waitFor();
   });
 
   await step("a viewer on a phone sees the problems, and which permission the Pods need", async () => {

@@ -87,7 +87,7 @@ Deno.test("the state of a Release", async (t) => {
       "status --state differing",
       /^Differing: Release ahead .*\n.*differs from the render.*\n.*convoy diff ahead/,
     );
-    assert.doesNotMatch(await untilOutput("status ahead", /differs from the Render in \/data\/value/), /Failing/);
+    assert.doesNotMatch(await untilOutput("status ahead", /differs from its manifest in \/data\/value/), /Failing/);
   });
 
   await t.step("a ReleaseSet fails for a commit that its Releases cannot render", async () => {

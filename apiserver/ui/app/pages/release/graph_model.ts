@@ -44,7 +44,7 @@ const BASE_HEIGHT = 36;
 const LINE_HEIGHT = 17;
 const NOTES_HEIGHT = 24;
 /** Each matches as much text as fits on one line, which the browser ends at a hyphen or a space. */
-const NAME_LINE = /.{1,27}(?:$|(?<=-))|.{27}/gs;
+const NAME_LINE = /.{1,29}(?:$|(?<=-))|.{29}/gs;
 const CAUSE_LINE = /.{1,34}(?:$|\s)|.{34}/gs;
 
 /** More healthy siblings of one kind become a group. A small application still shows its workloads and Pods. */
