@@ -1,5 +1,6 @@
 /** Shows one card of the graph: an object, a group of healthy objects, or the Release. @module */
 import type { JSX } from "preact";
+import { useMemo } from "preact/hooks";
 import { readObjectDrift } from "../../../../../shared/api/state/mod.ts";
 import { Badge } from "../../components/mod.ts";
 import { TONES } from "../../fleet/model.ts";
@@ -25,7 +26,12 @@ export function selectProblemClass({ node }: Card): string {
   return severity > 2 ? "problem tone-bad" : severity > 1 ? "problem tone-warn" : "";
 }
 
-export function GraphCard({ card, id, isActive, isSelected, context }: CardProps): JSX.Element {
+/** Scrolling renders only the cards that come into view. */
+export function GraphCard(props: CardProps): JSX.Element {
+  return useMemo(() => <CardContent {...props} />, Object.values(props));
+}
+
+function CardContent({ card, id, isActive, isSelected, context }: CardProps): JSX.Element {
   const { data, parent, depth, x0: top, y0: left } = card;
   const { kind, name, node, members, cause, isExpanded } = data;
   const siblings = parent?.children ?? [card];

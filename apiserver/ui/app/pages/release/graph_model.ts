@@ -121,10 +121,8 @@ function pluralize(kind: string): string {
 }
 
 export function countLines({ name, cause = "" }: Card): { name: number; cause: number } {
-  return {
-    name: Math.min(5, name.match(NAME_LINE)?.length ?? 1),
-    cause: Math.min(3, cause.match(CAUSE_LINE)?.length ?? 0),
-  };
+  const count = (text: string, line: RegExp, limit: number): number => Math.min(limit, text.match(line)?.length ?? 0);
+  return { name: count(name, NAME_LINE, 5), cause: count(cause, CAUSE_LINE, 3) };
 }
 
 /** The height follows from the text, so that cards outside the viewport need not be rendered. */

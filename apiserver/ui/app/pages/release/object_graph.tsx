@@ -129,33 +129,25 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
   );
 }
 
-/** Draws the edges between `top` and `bottom`, as one path for each color. */
+/** Each edge continues the line to the sibling above it, so one that comes into view does not repaint the others. */
 function Edges({ cards, top, bottom }: { cards: PlacedCard[]; top: number; bottom: number }): JSX.Element {
-  // Siblings share a vertical line, so the first one below the viewport stands for the rest.
-  const visible = cards.flatMap(({ x0, x1, children = [] }) =>
-    x0 > bottom || x1 < top
-      ? []
-      : children.filter((child, index) => child.x0 >= top && (children[index - 1]?.x0 ?? x0) <= bottom)
+  const edges = cards.flatMap(({ x0, x1, children = [] }) =>
+    x0 > bottom || x1 < top ? [] : children.flatMap((child, index) => {
+      const above = children[index - 1];
+      if (child.x0 < top || (above?.x0 ?? x0) > bottom) return [];
+      return <path key={child.data.id} class={selectProblemClass(child.data)} d={traceEdge(child, above)} />;
+    })
   );
-  // The worst problems come first, and are drawn last.
-  const colors = Map.groupBy(
-    visible.toSorted((a, b) => severityOf(a) - severityOf(b)),
-    ({ data }) => selectProblemClass(data),
-  );
-  return (
-    <svg class="graph-edges" aria-hidden="true">
-      {[...colors].map(([name, ends]) => <path key={name} class={name} d={ends.map(traceEdge).join("")} />)}
-    </svg>
-  );
+  // Worse problems come first, and are drawn on top.
+  return <svg class="graph-edges" aria-hidden="true">{edges.reverse()}</svg>;
 }
 
-const severityOf = ({ data }: PlacedCard): number => data.node?.severity ?? 0;
-
-/** Returns the path from a card's parent to the card. */
-function traceEdge({ parent, x0, y0: right }: PlacedCard): string {
-  const [from, to] = [parent!.x0 + EDGE_OFFSET, x0 + EDGE_OFFSET];
-  const start = `M${right - COLUMN_GAP} ${from}`;
-  if (from === to) return `${start}H${right}`;
-  const r = EDGE_RADIUS;
-  return `${start}h${COLUMN_GAP / 2 - r}q${r} 0 ${r} ${r}V${to - r}q0 ${r} ${r} ${r}H${right}`;
+/** Returns the path that leads to a card. The first child is level with its parent. */
+function traceEdge({ parent, x0, y0: right }: PlacedCard, above: PlacedCard | undefined): string {
+  const [left, middle, r] = [right - COLUMN_GAP, right - COLUMN_GAP / 2, EDGE_RADIUS];
+  const to = x0 + EDGE_OFFSET;
+  if (!above) return `M${left} ${to}H${right}`;
+  const from = above.x0 + EDGE_OFFSET;
+  const start = above.x0 === parent!.x0 ? `M${middle - r} ${from}q${r} 0 ${r} ${r}` : `M${middle} ${from - r}`;
+  return `${start}V${to - r}q0 ${r} ${r} ${r}H${right}`;
 }
