@@ -12,13 +12,24 @@ const BATCH_SIZE = 16;
 /** The function returns the namespaces that have Releases which the user may list. */
 export function createNamespaceLister(storage: Storage, authorizer: Authorizer): ListNamespaces {
   const { group, version, plural: resource } = RELEASES;
-  const access = { verb: "list", isResourceRequest: true, path: "", group, version, resource, subresource: "", name: "" };
+  const access = {
+    verb: "list",
+    isResourceRequest: true,
+    path: "",
+    group,
+    version,
+    resource,
+    subresource: "",
+    name: "",
+  };
   return async (user) => {
     const namespaces = await listUsedNamespaces(storage);
     const permitted: string[] = [];
     for (let start = 0; start < namespaces.length; start += BATCH_SIZE) {
       const batch = namespaces.slice(start, start + BATCH_SIZE);
-      const decisions = await Promise.all(batch.map((namespace) => authorizer.authorize(user, { ...access, namespace })));
+      const decisions = await Promise.all(
+        batch.map((namespace) => authorizer.authorize(user, { ...access, namespace })),
+      );
       permitted.push(...batch.filter((_, index) => decisions[index]!.allowed));
     }
     return permitted;
@@ -28,11 +39,11 @@ export function createNamespaceLister(storage: Storage, authorizer: Authorizer):
 /** Reads one key of each namespace. */
 async function listUsedNamespaces(storage: Storage): Promise<string[]> {
   const namespaces: string[] = [];
-  for (let after: string | undefined;;) {
+  for (;;) {
+    // A tilde sorts after every character of a name.
+    const after = namespaces.length > 0 ? `${PREFIX}${namespaces.at(-1)}/~` : undefined;
     const [first] = (await storage.list(PREFIX, { after, limit: 1 })).items;
     if (!first) return namespaces;
     namespaces.push(first.key.slice(PREFIX.length).split("/")[0]!);
-    // A tilde sorts after every character of a name.
-    after = `${PREFIX}${namespaces.at(-1)}/~`;
   }
 }

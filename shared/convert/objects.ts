@@ -36,3 +36,14 @@ export function getObjectKey(object: JsonObject): string {
   const { namespace, name } = getNamespacedName(object);
   return `${object.kind} ${namespace || "default"}/${name}`;
 }
+
+/** One of the tool's objects, with the tool's rules for deletion. */
+export interface ToolNode {
+  object: JsonObject;
+  /** The keys of the objects that apply or generate it. The first one counts as its owner. */
+  parents: readonly string[];
+  /** Whether it deletes a child that it no longer lists. */
+  prunes(child: JsonObject): boolean;
+  /** Whether its own deletion deletes the child, or without one, what it has deployed. */
+  cascades(child?: JsonObject): boolean;
+}

@@ -303,7 +303,9 @@ function explainObservation(state: ReleaseState): HoldExplanation {
     return { hold: "Observed", message: describeDeployer(state.release) + comparison };
   }
   if (!flags.includes("Matching")) {
-    const result = flags.includes("Differing") ? "differ from the Render" : "are not compared with the Render yet";
+    const result = flags.includes("Differing")
+      ? "differ from their manifests"
+      : "are not compared with their manifests yet";
     return { hold: "Observed", message: `The objects ${result}` };
   }
   return {

@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../base/json/mod.ts";
 import type { Conversion, Spec } from "../conversion.ts";
 import { Fields } from "../fields.ts";
-import type { ToolNode } from "../follow/tool_deletions.ts";
+import type { ToolNode } from "../objects.ts";
 import type { FluxNode } from "./objects.ts";
 
 /** kustomize-controller never deletes an object that has one of these labels or annotations. */

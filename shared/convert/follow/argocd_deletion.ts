@@ -4,9 +4,8 @@ import { asStrings, getField, getString } from "../../base/json_fields/mod.ts";
 import { CASCADE } from "../argocd/application_set/generate.ts";
 import { readSetPolicy, type Settings } from "../argocd/context.ts";
 import { SKIP_RECONCILE } from "../argocd/stop_fields.ts";
-import { getObjectKey } from "../objects.ts";
+import { getObjectKey, type ToolNode } from "../objects.ts";
 import type { Entry } from "./argocd_tree.ts";
-import type { ToolNode } from "./tool_deletions.ts";
 
 /** Whether the entry's parent deletes it, without anybody's help, when it leaves Git. */
 export function isPruned({ object, parent }: Entry, settings: Settings): boolean {

@@ -19,12 +19,11 @@ import { type BuiltFolder, type Checkout, normalizeGitUrl } from "../checkout.ts
 import { Collector, type OutputOptions } from "../collector.ts";
 import type { Naming, OutputObject } from "../conversion.ts";
 import { createName } from "../names.ts";
-import { getObjectKey, type InputObject } from "../objects.ts";
+import { getObjectKey, type InputObject, type ToolNode } from "../objects.ts";
 import { restoreTexts } from "./entry_texts.ts";
 import { Outcomes } from "./outcomes.ts";
 import type { Refusals } from "./refusals.ts";
 import { joinName } from "./release_names.ts";
-import type { ToolNode } from "./tool_deletions.ts";
 
 /** The root and its last conversion. */
 export interface Root {

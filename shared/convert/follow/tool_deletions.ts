@@ -1,16 +1,5 @@
 /** Simulates what Argo CD or Flux deletes when its repository changes. @module */
-import type { JsonObject } from "../../base/json/mod.ts";
-
-/** One of the tool's objects, with the tool's rules for deletion. */
-export interface ToolNode {
-  object: JsonObject;
-  /** The keys of the objects that apply or generate it. The first one counts as its owner. */
-  parents: readonly string[];
-  /** Whether it deletes a child that it no longer lists. */
-  prunes(child: JsonObject): boolean;
-  /** Whether its own deletion deletes the child, or without one, what it has deployed. */
-  cascades(child?: JsonObject): boolean;
-}
+import type { ToolNode } from "../objects.ts";
 
 /** By `KIND NAMESPACE/NAME`. */
 export type ToolTree = ReadonlyMap<string, ToolNode>;

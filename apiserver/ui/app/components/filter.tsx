@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { GROUP } from "../api/resources.ts";
 import { useQuery } from "../router.ts";
-import type { Labels } from "../search/matcher.ts";
+import type { Labels } from "../matcher.ts";
 
 /** Other labels are found with the search box. */
 const MAX_LABELS = 300;

@@ -4,7 +4,7 @@ import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import { GROUP, HUB_CLUSTER, RELEASES } from "../../../../shared/api/browser/mod.ts";
 import { OVERALL_STATES, readApplicationState, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { type Loaded, type StaleCauses, useList } from "../api/hooks.ts";
-import { createMatcher } from "../search/matcher.ts";
+import { createMatcher } from "../matcher.ts";
 import { createTableFormat, type FleetApplication, type FleetRelease, hasState, sortByUrgency } from "./model.ts";
 
 export const SET_LABEL = `${GROUP}/release-set`;

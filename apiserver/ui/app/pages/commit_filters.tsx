@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { CommitApplication } from "../../../../shared/api/state/mod.ts";
 import { Filter, type Sortable, useSorted } from "../components/mod.ts";
 import { useQuery } from "../router.ts";
-import { createMatcher } from "../search/matcher.ts";
+import { createMatcher } from "../matcher.ts";
 import { formatReason } from "./common/format.ts";
 import { SearchBox } from "./common/layout.tsx";
 

@@ -31,8 +31,8 @@ import {
 } from "../fleet/model.ts";
 import { useNamespace } from "../namespace.ts";
 import { commitHref, isCommitHash, navigate, objectHref, useQuery, withQuery } from "../router.ts";
-import { useCommitSearch } from "../search/commits.ts";
-import { RELEASE_COLUMNS } from "../fleet/columns.tsx";
+import { useCommitSearch } from "../api/commit_search.ts";
+import { RELEASE_COLUMNS } from "./fleet_columns.tsx";
 import { Version } from "./common/version.tsx";
 
 const SHOWN_ROOTS = 2;

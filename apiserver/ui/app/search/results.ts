@@ -7,7 +7,7 @@ import { findApplications } from "../fleet/applications.ts";
 import { type FleetApplication, type FleetRelease, TONES } from "../fleet/model.ts";
 import { formatCluster, formatCount } from "../pages/common/format.ts";
 import { commitHref, isCommitHash, objectHref } from "../router.ts";
-import { createMatcher } from "./matcher.ts";
+import { createMatcher } from "../matcher.ts";
 
 export interface SearchResult {
   kind: "Application" | "Cluster" | "Image" | "Commit" | "Fleet";

@@ -9,7 +9,7 @@ import { useFleetReleases } from "../fleet/applications.ts";
 import { defaultNamespace } from "../namespace.ts";
 import { Dialog } from "../pages/common/layout.tsx";
 import { navigate } from "../router.ts";
-import { useCommitSearch } from "./commits.ts";
+import { useCommitSearch } from "../api/commit_search.ts";
 import { listResults } from "./results.ts";
 
 /** Ctrl+K opens the search. `/` goes to the page's own filter, if it has one. */

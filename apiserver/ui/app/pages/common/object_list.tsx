@@ -5,7 +5,7 @@ import type { Loaded } from "../../api/hooks.ts";
 import type { KubeObject, Resource } from "../../api/resources.ts";
 import { Await, type Column, Empty, Filter, listLabels, NameLink, Table, type Tone } from "../../components/mod.ts";
 import { objectHref, useQuery, withQuery } from "../../router.ts";
-import { createMatcher } from "../../search/matcher.ts";
+import { createMatcher } from "../../matcher.ts";
 import { toneOf, type WithConditions } from "./conditions.tsx";
 import { formatCluster } from "./format.ts";
 import { SearchBox } from "./layout.tsx";

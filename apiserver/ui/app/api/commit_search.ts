@@ -1,8 +1,8 @@
 /** Asks the API server for the recent commits that match a search. @module */
 import { useEffect, useState } from "preact/hooks";
 import type { CommitInfo } from "../../../../shared/api/state/mod.ts";
-import { type Loaded, useGet } from "../api/hooks.ts";
-import { apiPath, type KubeObject, RELEASES } from "../api/resources.ts";
+import { type Loaded, useGet } from "./hooks.ts";
+import { apiPath, type KubeObject, RELEASES } from "./resources.ts";
 
 const TYPING_PAUSE_MS = 200;
 

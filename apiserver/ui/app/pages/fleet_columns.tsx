@@ -3,11 +3,11 @@ import { OVERALL_STATES, parseVersionChange } from "../../../../shared/api/state
 import { RELEASES } from "../api/resources.ts";
 import { Badge, type Column, Icon, NameLink } from "../components/mod.ts";
 import { Time } from "../components/time.tsx";
-import { formatCluster } from "../pages/common/format.ts";
-import { Version } from "../pages/common/version.tsx";
-import { VersionText } from "../pages/common/version_text.tsx";
+import { formatCluster } from "./common/format.ts";
+import { Version } from "./common/version.tsx";
+import { VersionText } from "./common/version_text.tsx";
 import { objectHref } from "../router.ts";
-import { type FleetRelease, SIGNAL_TITLES, TONES } from "./model.ts";
+import { type FleetRelease, SIGNAL_TITLES, TONES } from "../fleet/model.ts";
 
 export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
   {
