@@ -43,6 +43,7 @@ import {
   readChart,
   readImages,
   readLastChange,
+  readNamedRevision,
   readReleaseState,
   readRevision,
   summarizeVersion,
@@ -149,6 +150,18 @@ const releaseTitle: PrinterColumn = {
   isHidden: true,
 };
 
+const releaseNamedRevision: PrinterColumn = {
+  ...computedColumn(
+    "NamedRevision",
+    "The last revision that changed the inputs, if Revision is a later one. It is internal.",
+    (release) => {
+      const named = readNamedRevision(release);
+      return named === readRevision(release) ? undefined : named;
+    },
+  ),
+  isHidden: true,
+};
+
 const registryColumns = sourceColumns.filter((c) => c.name !== "Revision");
 
 const entries: KindEntry[] = [
@@ -198,6 +211,7 @@ const entries: KindEntry[] = [
       computedColumn("Subject", "Its commit's subject, or its trigger.", (release) => readLastChange(release)?.subject),
       releaseMessage,
       releaseTitle,
+      releaseNamedRevision,
       releaseFindings,
     ],
   },

@@ -20,7 +20,7 @@ export const PROMOTED_PATH = "apps/checkout";
 
 export const AUTHOR = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@convoy.invalid"];
 /** A second author gives a search by author something to tell apart. */
-const DEVELOPER = "Ada Example <ada@convoy.invalid>";
+const BOT = "Image updater <updater@convoy.invalid>";
 const GIT_VARIABLES = { GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG_NOSYSTEM: "1", GIT_ATTR_NOSYSTEM: "1" };
 /** The repository can have its own settings and hooks. Maintenance would go on writing after a command has ended. */
 const GIT_SETTINGS = [
@@ -57,7 +57,7 @@ export async function createDemoRepository(folder: string): Promise<void> {
 
 export async function commitFile(repository: string, path: string, text: string, subject: string): Promise<void> {
   await Deno.writeTextFile(join(repository, path), text);
-  await git(repository, ...AUTHOR, "commit", "--quiet", "--author", DEVELOPER, "-m", subject, "--", path);
+  await git(repository, ...AUTHOR, "commit", "--quiet", "--author", BOT, "-m", subject, "--", path);
 }
 
 export async function hasCommit(repository: string, subject: string): Promise<boolean> {

@@ -160,11 +160,11 @@ async function benchStored(dir: string): Promise<Row[]> {
   const client = createKubeClient(kubeconfigTransport(kubeconfig, { label: "bench" }));
   try {
     const size = await seed(storage, flags.releases, flags.objects);
-    const { script, styles } = await bundleUi();
+    const { script } = await bundleUi();
     await server.settled();
     return [
       createRow("Size of a Release", size / 1000, "KB"),
-      createRow("Script and styles, gzipped", (gzipSync(script).length + gzipSync(styles).length) / 1000, "KB", 300),
+      createRow("Script, gzipped", gzipSync(script).length / 1000, "KB", 150),
       ...await measureStored(kubeconfig, client),
     ];
   } finally {

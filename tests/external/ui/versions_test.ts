@@ -97,6 +97,9 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
     await seeVersion(dialog, second);
     await page.keyboard.press("Escape");
     assert.equal(reads, 1);
+    await open("?view=list");
+    await page.getByRole("row").getByRole("link", { name: second.slice(0, 7) }).waitFor();
+    await page.goBack();
   });
 
   await step("a rollback", async () => {

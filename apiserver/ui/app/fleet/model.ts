@@ -107,7 +107,7 @@ export function createTableFormat(): ListFormat<FleetRelease> {
             ? { time: cell("Changed"), author: cell("Author"), subject: cell("Subject") }
             : undefined,
           cluster,
-          revision: cell("Revision"),
+          revision: cell("NamedRevision") || cell("Revision"),
           version: cell("Version"),
           chart: cell("Chart"),
           images: cell("Images"),

@@ -12,9 +12,15 @@ import { GROUP, RELEASES } from "../../api/resources.ts";
 import { findCondition } from "../common/conditions.tsx";
 import { formatObject } from "../common/format.ts";
 import { ReleaseMessage, RenderVersion } from "../common/release_version.tsx";
-import { describeRender, findVersion, formatReleaseVersion } from "../common/renders.ts";
+import { describeRender, formatReleaseVersion } from "../common/renders.ts";
 import { locateVersions } from "../common/version.tsx";
-import { activePin, findRollbackOrigin, isRolledBack, needsSync } from "../../../../../shared/api/state/mod.ts";
+import {
+  activePin,
+  findRollbackOrigin,
+  findVersion,
+  isRolledBack,
+  needsSync,
+} from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
 import { ExpirySelect, readExpiry } from "./expiry.tsx";
 import { withFreezeOverride } from "./freeze_override.tsx";

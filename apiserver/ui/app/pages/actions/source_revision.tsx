@@ -2,9 +2,9 @@
 import type { JSX } from "preact";
 import { activeRender } from "../../../../../shared/api/browser/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
+import { findVersion } from "../../../../../shared/api/state/mod.ts";
 import { useGet } from "../../api/hooks.ts";
 import { apiPath, RELEASES } from "../../api/resources.ts";
-import { findVersion } from "../common/renders.ts";
 import { locateVersions, Version } from "../common/version.tsx";
 
 interface ReleaseSource {

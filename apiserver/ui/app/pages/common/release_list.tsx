@@ -8,8 +8,8 @@ import {
   OVERALL_STATES,
   type Overview,
   readImages,
+  readNamedRevision,
   readReleaseState,
-  readRevision,
   summarizeRelease,
   summarizeVersion,
 } from "../../../../../shared/api/state/mod.ts";
@@ -75,7 +75,7 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
       title: "Revision",
       width: "8rem",
       isSecondary: true,
-      cell: (release) => <Version {...locateVersions(release)} revision={readRevision(release)} />,
+      cell: (release) => <Version {...locateVersions(release)} revision={readNamedRevision(release)} />,
     },
   ];
   return (

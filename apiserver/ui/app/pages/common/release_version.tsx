@@ -1,10 +1,10 @@
 /** Shows the versions of a Release, by themselves and within its messages. @module */
 import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
+import { findVersion, type NamedVersion, type RenderKey } from "../../../../../shared/api/state/mod.ts";
 import { parseVersionCommit } from "./format.ts";
 import { Message } from "./message.tsx";
 import { splitAtReferences } from "./phrases.ts";
-import { findVersion, type NamedVersion, type RenderKey } from "./renders.ts";
 import { locateVersions, Version } from "./version.tsx";
 
 export function RenderVersion(

@@ -1,20 +1,8 @@
-/** Finds the version under which users know a Render of a Release. @module */
+/** Names the Renders of a Release where no link is possible. @module */
 import { activeRender } from "../../../../../shared/api/browser/mod.ts";
-import { type HistoryEntry, withChangingCommit } from "../../../../../shared/api/history/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
+import { findVersion, type RenderKey } from "../../../../../shared/api/state/mod.ts";
 import { formatLocalTime, formatVersion, parseVersionCommit } from "./format.ts";
-
-export type NamedVersion = Pick<HistoryEntry, "revision" | "commit" | "changedBy">;
-export type RenderKey = NamedVersion & { renderRef: string; time?: string };
-
-/** Returns the last commit that changed the Render's inputs, so that a commit to another application does not rename it. */
-export function findVersion({ status }: Release, render: RenderKey): NamedVersion {
-  const { history = [], next } = status ?? {};
-  const rollouts = history.filter(({ renderRef }) => renderRef === render.renderRef);
-  const own = rollouts.findLast(({ revision }) => revision === render.revision);
-  // A pending revert has the Render of an earlier commit.
-  return withChangingCommit(render === next ? own ?? render : own ?? rollouts.at(-1) ?? render);
-}
 
 export function formatReleaseVersion({ spec }: Release, revision: string): string {
   return formatVersion(parseVersionCommit(revision, spec.source.git !== undefined) ?? revision);

@@ -7,6 +7,7 @@ import {
   describeFailureOrigin,
   describeOrigin,
   type Failure as RecordedFailure,
+  findVersion,
   formatDeployer,
   hasError,
   hookObject,
@@ -23,6 +24,7 @@ import {
   readInventoryStaleness,
   readReleaseState,
   readRevision,
+  type RenderKey,
   summarizeRelease,
   type VersionChange,
 } from "../../../../../shared/api/state/mod.ts";
@@ -34,7 +36,6 @@ import { Conditions } from "../common/conditions.tsx";
 import { formatObject, formatReason } from "../common/format.ts";
 import { Message } from "../common/message.tsx";
 import { ReleaseMessage, RenderVersion, ValuesVersion } from "../common/release_version.tsx";
-import { findVersion, type RenderKey } from "../common/renders.ts";
 import { locateVersions, Version } from "../common/version.tsx";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../../components/time.tsx";

@@ -8,7 +8,12 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
 } from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
-import { listConditions, readInventoryStaleness, readReleaseState } from "../../../../../shared/api/state/mod.ts";
+import {
+  findVersion,
+  listConditions,
+  readInventoryStaleness,
+  readReleaseState,
+} from "../../../../../shared/api/state/mod.ts";
 import { type Loaded, useGet, useObject, useStale } from "../../api/hooks.ts";
 import {
   apiPath,
@@ -26,7 +31,6 @@ import { findCondition, SIGNAL_TITLES, SignalBadge, StateBadge } from "../common
 import { Events } from "../common/events.tsx";
 import { type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
 import { getSourceObjectRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
-import { findVersion } from "../common/renders.ts";
 import { locateVersions, Version } from "../common/version.tsx";
 import { ChartValues } from "./chart_values.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
