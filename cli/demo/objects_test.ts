@@ -47,7 +47,10 @@ Deno.test("the demo's repository does not depend on the user's git configuration
   assert.ok(success, new TextDecoder().decode(stderr));
   const files = (await git(repository, "ls-tree", "-r", "--name-only", "main")).trim().split("\n");
   assert.deepEqual(files.map((file) => `examples/${file}`), listAssets("examples/apps"));
-  assert.equal(await git(repository, "log", "--format=%an", "main", BRANCH), "Convoy demo\n".repeat(3));
+  assert.equal(
+    await git(repository, "log", "--format=%an", "main", BRANCH),
+    "Image updater\nConvoy demo\nConvoy demo\n",
+  );
   await git(home, "init", "default");
   const readFormat = (folder: string): Promise<string> => git(folder, "rev-parse", "--show-object-format");
   assert.equal(await readFormat(repository), await readFormat(join(home, "default")));

@@ -45,7 +45,10 @@ Deno.test("the commands in messages, the web UI and the chart's notes can be pas
   const sources = findFiles(/\.tsx?$/).filter((file) => isProductSource(file) && !file.includes("/gen/"));
   const misread = [...sources, "deploy/chart/templates/NOTES.txt"].flatMap((file) => {
     // This omits comments and regular expressions.
-    const text = readPage(file).replace(/^\s*(\/?\*|\/\/).*|\(\/.*/gm, "").replaceAll("{{ $kubectl }}", "kubectl -n a")
+    const text = readPage(file).replace(/^\s*(\/?\*|\/\/).*|[([]\/.*/gm, "").replaceAll(
+      "{{ $kubectl }}",
+      "kubectl -n a",
+    )
       .replace(/\$\{[^{}]*\}|\{\{.*?\}\}/g, "value");
     // A command ends with its string or its element, or where a nested expression starts.
     const commands = text.match(new RegExp(`${COMMAND}(?:'[^'\n]*'|(?!\\$\\{)[^"\`<\n])*`, "g")) ?? [];

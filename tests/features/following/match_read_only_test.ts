@@ -103,7 +103,7 @@ Deno.test("an estimate has the defaults of a custom resource, and still shows wh
   await tool.until("typo.c1", "InSync", /^InSync.*drops the unknown field "spec.hots" of Route default\/typo/);
   for (const [name, field] of [["changed", "policy"], ["strict", "hots"]]) {
     await tool.until(`${name}.c1`, "InSync", /^Drifted/);
-    assert.match(await fleet.output(`status ${name}.c1`), new RegExp(`Render in /spec/${field}( \\(|$)`, "m"));
+    assert.match(await fleet.output(`status ${name}.c1`), new RegExp(`manifest in /spec/${field}( \\(|$)`, "m"));
   }
 
   // An upgrade of the operator adds a default.

@@ -32,6 +32,20 @@ const PHRASES: [RegExp, string][] = [
   [/\b(new|earlier|successful|another|stored|active|pending|no) Render\b/g, "$1 version"],
   [/\bThe Render has\b/g, "The manifests have"],
   [/\b(from|with|in|match|matches) the [Rr]ender\b/g, "$1 the manifests"],
+  // The messages of a ReleaseSet.
+  [/run convoy approve --skip/g, "choose Skip"],
+  [/run convoy pin releaseset\/.*?, and then convoy unpin \S+ --step [\w.-]*\w/g, "choose Pin queued, and then Unpin"],
+  [/pin the step to revision \w+ and then unpin it/g, "choose Pin queued, and then Unpin"],
+  [/run convoy unpin releaseset\/\S+ --step \S+ --revision \w+/g, "choose Name as fix"],
+  [/convoy rollback releaseset\/\S+ --step \d+/g, "Roll back"],
+  [/pin one from convoy history, or run convoy unpin/g, "choose Unpin, or roll back from History"],
+  [/convoy unpin(?= ends)/g, "Unpin"],
+  [/convoy sync(?= tries)/g, "Sync"],
+  [/(?<=aiting for )convoy sync/g, "a manual sync"],
+  [/convoy status shows why/g, "their Releases show why"],
+  [/(?:suspended|paused) by spec\.suspend/g, "paused"],
+  [/ \(onChange: Queue\)/g, ""],
+  [/window in spec\.strategy\.\S*windows/g, "deployment window"],
 ];
 
 /** The group makes `split` keep the revision or the name of the Render. A command needs that name as it is. */

@@ -33,7 +33,7 @@ Deno.test("a set's messages name the page's buttons in place of commands and fie
   const cases = {
     "deploy a fix, or run convoy approve --skip to accept it": "deploy a fix, or choose Skip to accept it",
     [`run convoy pin ${target} --revision ${ONLY}, and then convoy unpin ${target}. Next`]:
-      "choose Pin queued, and then Unpin. Next",
+      "Choose Pin queued, and then Unpin. Next",
     [`If it needs none, run convoy unpin ${target} --revision ${ONLY}`]: "If it needs none, choose Name as fix",
     [`Pinned to revision ${ONLY} by ann; convoy unpin ends that`]: "Pinned to 1111111 by ann; Unpin ends that",
     "The rollout is suspended by spec.suspend": "The rollout is paused",
