@@ -260,7 +260,7 @@ Deno.test("the CLI and the Fleet page list the same problems", (t) => {
           }
           await entries.nth(expected.length).waitFor({ state: "detached" });
           const shown = await entries.locator(".subject").allInnerTexts();
-          assert.deepEqual(shown.map((text) => flatten(text).replace(/^[A-Z]\w+ |^apps\/| on east/g, "")), subjects);
+          assert.deepEqual(shown.map((text) => flatten(text).replace(/^[A-Z]\w+ |apps\/| on east/g, "")), subjects);
           assert.doesNotMatch(out + await page.locator("main").innerText(), /NGHTTP2/);
           if (!link) return;
           await page.getByRole("link", { name: link[0] }).click();

@@ -67,10 +67,6 @@ Deno.test("the Release page explains a failure, and each action previews its cha
     await openTab(page, "Events");
     await page.getByRole("region", { name: "Events" }).waitFor();
     await checkAccessibility(page, "release-events");
-    await openTab(page, "Status writers");
-    await page.getByRole("region", { name: "Health loop" }).getByText("conditions[Healthy]").waitFor();
-    await page.getByRole("region", { name: "Drift loop" }).getByText("conditions[InSync]").waitFor();
-    await checkAccessibility(page, "release-writers");
     await openTab(page, "Overview");
   });
 

@@ -20,6 +20,8 @@ export interface RowVersions {
 type Tags = Map<string, string>;
 
 const CHART = "chart ";
+/** More images with one tag are counted. */
+const MAX_NAMED = 2;
 const rows = new WeakMap<Line, RowVersions>();
 
 /** The result is cached, because the grid asks again for each frame while it scrolls. */
@@ -36,10 +38,21 @@ function compare(releases: FleetRelease[]): RowVersions {
   const names = [...new Set(all.flatMap((tags) => [...tags.keys()]))];
   const differing = names.filter((name) => all.some((tags) => tags.get(name) !== all[0]!.get(name)));
   const shown = differing.length > 0 ? differing : names.filter((name, index) => index === 0 || name === CHART);
-  // The application's main image needs no name. A Release that lacks the differing images shows its own main one.
-  const toLabel = (tags: Tags): string =>
-    shown.filter((name) => tags.has(name)).map((name) => `${name === names[0] ? "" : name}${tags.get(name)}`)
-      .join(", ") || ([...tags][0]?.join("") ?? "");
+  const hasCommonImage = names.some((name) => name !== CHART && all.every((tags) => tags.has(name)));
+  function toLabel(tags: Tags): string {
+    const own = shown.filter((name) => tags.has(name));
+    if (own.length === 0 && tags.size > 0 && hasCommonImage) {
+      return `without ${shown.map((name) => name.slice(0, -1)).join(", ")}`;
+    }
+    if (own.length > MAX_NAMED && !own.includes(CHART) && new Set(own.map((one) => tags.get(one))).size === 1) {
+      return `${tags.get(own[0]!)} (${own.length} images)`;
+    }
+    // The application's main image needs no name. A Release that lacks the differing images shows its own main one.
+    return own.map((name) => `${name === names[0] && own.length <= MAX_NAMED ? "" : name}${tags.get(name)}`).join(
+      ", ",
+    ) ||
+      ([...tags][0]?.join("") ?? "");
+  }
   const totals = new Map<string, number>();
   for (const { running, members } of groups.filter(({ running }) => running.size > 0)) {
     totals.set(toLabel(running), (totals.get(toLabel(running)) ?? 0) + members.length);

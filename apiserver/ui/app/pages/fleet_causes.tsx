@@ -21,6 +21,8 @@ import { type FleetApplication, type FleetRelease, TONES } from "../fleet/model.
 const SHOWN = 6;
 /** Each Release of the list can need a request. */
 const SHOWN_MORE = 30;
+/** About three lines. */
+const MAX_CAUSE_LENGTH = 320;
 const PAGES = [RELEASES, RELEASE_SETS, CLUSTERS, ...SOURCE_RESOURCES];
 
 export function Causes(
@@ -69,7 +71,7 @@ function Cause({ problem, applications }: { problem: Problem; applications: Flee
           ))}
       </span>
       <span class="cause muted" title={formatMessage(message)}>
-        <Message text={summary ?? shortenCause(message)} />
+        <Message text={summary ?? shortenCause(message, MAX_CAUSE_LENGTH)} />
         {notes && <span class="origin">{notes}</span>}
         {count && <a class="origin" href={withQuery({ problem: id })}>It affects {count}</a>}
         {isOpen && (

@@ -12,7 +12,7 @@ import { type FleetRelease, SIGNAL_TITLES, TONES } from "../fleet/model.ts";
 export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
   {
     title: "Release",
-    width: "20%",
+    width: "18%",
     sortBy: ({ metadata }) => metadata.name,
     cell: ({ metadata: { namespace = "", name } }) => (
       <NameLink href={objectHref(RELEASES, namespace, name)} name={name} />
@@ -20,21 +20,21 @@ export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
   },
   {
     title: "Namespace",
-    width: "10%",
+    width: "112px",
     isSecondary: true,
     sortBy: ({ metadata }) => metadata.namespace,
     cell: ({ metadata }) => metadata.namespace,
   },
   {
     title: "Cluster",
-    width: "10%",
+    width: "100px",
     isSecondary: true,
     sortBy: ({ cluster }) => cluster,
     cell: ({ cluster }) => formatCluster(cluster),
   },
   {
     title: "State",
-    width: "12%",
+    width: "124px",
     sortBy: ({ state }) => OVERALL_STATES.indexOf(state),
     cell: ({ words }) => <Badge tone={TONES[words[0]!]}>{words.join(", ")}</Badge>,
   },
@@ -64,7 +64,7 @@ export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
   },
   {
     title: "Changed",
-    width: "116px",
+    width: "104px",
     isSecondary: true,
     sortBy: ({ lastChange }) => Date.parse(lastChange?.time ?? "") || 0,
     cell: ({ lastChange }) => <Time at={lastChange?.time} />,

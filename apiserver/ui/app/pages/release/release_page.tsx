@@ -34,7 +34,6 @@ import { getSourceObjectRef, ObjectLink, type ObjectRef } from "../common/links.
 import { locateVersions, Version } from "../common/version.tsx";
 import { ChartValues } from "./chart_values.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
-import { FieldOwners } from "./field_owners.tsx";
 import { History } from "./history.tsx";
 import { Hooks } from "./hooks.tsx";
 import { Notices } from "./notices.tsx";
@@ -120,7 +119,6 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
               "Diff": () => <CompareRenders release={release} entries={inventory.data?.entries} />,
               "History": () => <History release={release} />,
               "Events": () => <Events kind="Release" namespace={namespace} name={name} release={release} />,
-              "Status writers": () => <FieldOwners release={release} stale={stale} />,
             }}
           />
         </ActionDialogs>
