@@ -150,7 +150,7 @@ async function checkTwoClicks(page: Page, owner: "admin" | "shop"): Promise<void
     await page.getByRole("log").getByText("ERROR: column total exists").waitFor();
     await checkAccessibility(page, "real-hook-log");
     await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Fleet" }).click();
-    await page.getByRole("list", { name: "Needs attention" }).getByText("HookFailed").waitFor();
+    await page.getByRole("list", { name: "Needs attention" }).getByText("Hook failed").waitFor();
     await checkAccessibility(page, "real-fleet");
   }
   await page.close();
