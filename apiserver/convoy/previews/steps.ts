@@ -11,6 +11,7 @@ import {
   findSkip,
   formatApproveCommand,
   formatFixCommand,
+  formatNamespaceFlag,
   getRevision,
   isNewerRevision,
   listActivePins,
@@ -87,8 +88,11 @@ function describeNewest(set: ReleaseSet, step: number): string {
   if (findApproval(selectUnspent(set), step, newest) ?? findSkip(selectUnspent(set), step, newest)) {
     return `the ${subject} ${state}. It is approved, so it will be deployed to ${title}`;
   }
-  return `${NOTE}The ${subject} ${state}, and ${repeats ? "will" : "would then"} not be deployed to ${title}. ` +
-    `If it needs no further fix, run "${formatFixCommand(set, step, newest)}"`;
+  const unless = set.spec.strategy.steps?.[step - 1]?.approval === "Required" ? " unless it gets a new approval" : "";
+  return `${NOTE}The ${subject} ${state}, and ${
+    repeats ? "will" : "would then"
+  } not be deployed to ${title}${unless}. ` +
+    `If it needs no further fix, run "${formatFixCommand(set, step, newest)}${formatNamespaceFlag(set)}"`;
 }
 
 /** The changes of a step that has deployed nothing start from nothing, although its clusters may have the objects. */

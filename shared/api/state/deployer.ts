@@ -126,7 +126,8 @@ export function describeNewSwitch(release: Release): string {
   return `To switch it again, run "convoy switch ${release.metadata.name}${formatNamespaceFlag(release)}"`;
 }
 
-function formatNamespaceFlag({ metadata: { namespace = "default" } }: Release): string {
+/** Returns the flag that a suggested command needs outside the default namespace, with a leading space. */
+export function formatNamespaceFlag({ metadata: { namespace = "default" } }: Pick<Release, "metadata">): string {
   return namespace === "default" ? "" : ` -n ${namespace}`;
 }
 

@@ -122,7 +122,7 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   if (reason === "WaitingForSync") {
     return { summary: `${title} waits for a manual sync of its Releases`, cause: message };
   }
-  if (reason === "Pinned" && isDeployed) return { summary: `${title} is pinned to ${nameRevision(set, revision)}` };
+  if (reason === "Pinned" && isDeployed) return { summary: `${title} ${describePin(set, status)}` };
   if (reason === "RolledBack") {
     const verb = isDeployed ? "was rolled back" : "is rolling back";
     const failure = entries.findLast((entry) => entry.revision === failedRevision && entry.result === "Failed");
@@ -134,6 +134,16 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   const failure = reason === "Failed" ? explainFailure(set, status, title) : undefined;
   if (failure) return failure;
   return { summary: message ? `${title}: ${message}` : `${title} is rolling out ${nameRevision(set, revision)}` };
+}
+
+/** Omits the commit's author, who would be taken for the user who set the pin. */
+function describePin(set: ReleaseSet, { step, revision }: StepStatus): string {
+  const pin = set.spec.pins?.find((pin) => pin.step === step && pin.revision === revision);
+  const by = pin?.by ? ` by ${pin.by}` : "";
+  const target = nameRevision(set, revision, false);
+  return pin?.rollbackTo === undefined
+    ? `is pinned${by} to ${target}`
+    : `was rolled back${by}, and is pinned to ${target}`;
 }
 
 /** Returns the problem that the headline of a failed step names. */
@@ -157,7 +167,7 @@ function explainFailure(set: ReleaseSet, status: StepStatus, title: string): Set
     ? describeCommit({ sha: parseCommit(introducedBy.revision) ?? introducedBy.revision, ...introducedBy.commit })
     : nameFailure(set, step, revision);
   const summary = isPinned
-    ? `${title} is pinned to ${nameRevision(set, revision)}, which failed on ${problem.cluster}`
+    ? `${title} ${describePin(set, status)}, which failed on ${problem.cluster}`
     : `${title} failed on ${formatNames(failedClusters)} with ${origin}`;
   return { summary, cause: parseRootCause(problem.message) };
 }
@@ -172,8 +182,8 @@ function nameFailure(set: ReleaseSet, step: number, id: string | undefined): str
   return nameRevision(set, id) + since;
 }
 
-export function nameRevision(set: ReleaseSet, id: string | undefined): string {
+export function nameRevision(set: ReleaseSet, id: string | undefined, hasAuthor = true): string {
   const { version, subject, author } = summarizeRevision(set, id);
   if (!version) return `revision ${id}`;
-  return [version, subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
+  return [version, subject && `"${subject}"`, hasAuthor && author && `by ${author}`].filter(Boolean).join(" ");
 }

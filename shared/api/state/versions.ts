@@ -139,11 +139,19 @@ export function readRunningVersions(set: Pick<ReleaseSet, "status">, status: Ste
     items: isDue && status.versions ? listRevisionVersions(set, step, revision) : [],
     phase: state === "Failed" ? "failed" : "pending",
   };
-  const added = items.filter((item) => !running.includes(item));
+  // An incomplete list may omit an item that runs, so only another version of the item proves a change.
+  const replaced = running.filter((item) => !items.includes(item)).map(removeVersion);
+  const added = items.filter((item) =>
+    !running.includes(item) && (running.length < MAX_STEP_VERSIONS || replaced.includes(removeVersion(item)))
+  );
   return {
     running: sortItems(set, step, running),
     ...added.length > 0 && { rollout: { items: sortItems(set, step, added), phase } },
   };
+}
+
+function removeVersion(item: string): string {
+  return /^[^:@]+(?=[:@])/.exec(item)?.[0] ?? parseChart(item)?.name ?? item;
 }
 
 /** Returns a text such as `web:1.2 -> web:1.1 (failed)`. */

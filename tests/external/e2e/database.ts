@@ -133,7 +133,7 @@ export async function testDatabaseIncidents(t: Deno.TestContext, { cluster }: { 
       );
       return true;
     }, { timeout: 120_000, every: 1_000 });
-  const RETURNED = /^State: +Pinned: Step 1 is pinned to [^,]+$/m;
+  const RETURNED = /^State: +Pinned: Step 1 was rolled back by [^,]+, and is pinned to [^,]+$/m;
 
   for (const name of CLUSTERS) await system.addCluster(name, await Deno.readTextFile(cluster.node.kubeconfig));
   await push(1);

@@ -144,8 +144,32 @@ Deno.test("an approver finds, approves and rolls back a step of a long pipeline,
   for (const text of ["Pinned", "Open the shop", "6 ready"]) {
     await production.getByText(text, { exact: true }).waitFor();
   }
+  await see(page, new RegExp(`was rolled back by ${APPROVER}, and is pinned to \\w{7} "Open the shop"(?! by)`));
+  await production.getByText(`Rolled back by ${APPROVER}`).waitFor();
+  await production.getByRole("button", { name: "Unpin" }).press("Enter");
+  await dialog.getByText(/will not be deployed .* unless it gets a new approval\. .* select it below/).waitFor();
+  assert.doesNotMatch(await dialog.innerText(), /\b[0-9a-f]{12}\b|convoy /);
+  await checkAccessibility(page, "pipeline-unpin");
+  await page.keyboard.press("Escape");
   await openTab(page, "History");
   const row = page.getByRole("row", { name: /Deployed .*Vouchers are charged twice/ });
   for (const text of [STEP, APPROVER, "Open the shop"]) await assertReadable(row.getByText(text));
   await checkBothWidths(page, "pipeline-long-history");
+
+  // The first cluster never gets ready, so the others keep the old version.
+  await openTab(page, "Overview");
+  const strategy = { maxUnavailable: 1 };
+  await system.client.patch(RELEASE_SETS, { namespace: NS, name: SET }, {
+    type: "merge",
+    body: { spec: { strategy } },
+  });
+  const broken = await system.repository.commit(createManifests("broken"), "Break the shop");
+  await convoy(system, `pin releaseset/${SET} --step 6 --revision ${broken}`);
+  const dev = page.getByRole("group", { name: "step 1 (dev)" });
+  const cause = dev.getByRole("link", { name: /ImagePullBackOff/ });
+  await cause.and(page.locator("[href$='object=problem']")).waitFor();
+  await dev.getByRole("listitem").getByText("Progressing", { exact: true }).waitFor();
+  await dev.getByText("1 of 1 updated, 0 ready").waitFor();
+  await production.getByText("5 not updated", { exact: true }).waitFor();
+  await checkBothWidths(page, "pipeline-broken");
 });

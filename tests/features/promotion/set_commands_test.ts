@@ -99,6 +99,10 @@ Deno.test("a rollback pins a step or the whole set, goes further back when repea
   assert.equal((await system.read()).spec.pins, undefined);
 
   await system.run("rollback releaseset/web --step prod --reason errors --for 1m --wait");
+  assert.match(
+    await system.run("status releaseset/web"),
+    /Step 2 \(prod\) was rolled back by \S*admin, and is pinned to/,
+  );
   assert.equal(await system.readVersions(), "3 2");
   assert.match(await system.run(`wait releaseset/web --revision ${commit}`, 1), /step 2 \(prod\) is pinned/);
   await system.applySet(GATED);

@@ -11,7 +11,7 @@ import {
   shortenRevisions,
   SYNC_REQUESTED_AT,
 } from "../../../../shared/api/mod.ts";
-import { isRolledBack, isUndoneByPin } from "../../../../shared/api/state/mod.ts";
+import { formatNamespaceFlag, isRolledBack, isUndoneByPin } from "../../../../shared/api/state/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../../../shared/kube/client/mod.ts";
 import { fetchCommitRange } from "../../../explain/commits.ts";
 import { resolveCommit } from "../../../wait/commit.ts";
@@ -180,7 +180,9 @@ function describeNewest(release: Release): string {
   const subject = `The newest revision of Release "${name}", ${shortenRevisions(revision)},`;
   if (isRolledBack(release)) {
     return `${subject} still has the changes that were rolled back, and will not be deployed. ` +
-      `If it needs no further fix, run "convoy unpin ${name} --revision ${status!.next!.renderRef}"`;
+      `If it needs no further fix, run "convoy unpin ${name} --revision ${status!.next!.renderRef}${
+        formatNamespaceFlag(release)
+      }"`;
   }
   return `${subject} will be deployed ${spec.syncPolicy === "Manual" ? "after a sync" : "through the usual gates"}`;
 }

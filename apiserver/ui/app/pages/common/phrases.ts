@@ -37,6 +37,8 @@ const PHRASES: [RegExp, string][] = [
   [/run convoy pin releaseset\/.*?, and then convoy unpin \S+ --step [\w.-]*\w/g, "choose Pin queued, and then Unpin"],
   [/pin the step to revision \w+ and then unpin it/g, "choose Pin queued, and then Unpin"],
   [/run convoy unpin releaseset\/\S+ --step \S+ --revision \w+/g, "choose Name as fix"],
+  [/(?<=no further fix, )run "convoy unpin releaseset\/[^"]+"/g, "select it below as the version with the fix"],
+  [/\bnewest revision, [0-9a-f]{12} \((.+?)\),(?= still| may| will)/g, "newest version, $1,"],
   [/convoy rollback releaseset\/\S+ --step \d+/g, "Roll back"],
   [/pin one from convoy history, or run convoy unpin/g, "choose Unpin, or roll back from History"],
   [/convoy unpin(?= ends)/g, "Unpin"],

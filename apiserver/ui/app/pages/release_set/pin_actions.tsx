@@ -209,20 +209,22 @@ function unpin(set: ReleaseSet, step: number | undefined): SetAction {
     hasReason: true,
     preview: ({ revision }) => ({
       summary: revision ? FIX_SUMMARY : "Newer versions are promoted again, through their approvals and checks. " +
-        "Until then, the clusters keep what they run. A version that still has what you rolled back waits.",
+        "Until then, the clusters keep what they run.",
       inputs: fixes.length > 0 && (
-        <label>
-          Version with the fix
-          <select name="revision">
-            <option value="">None yet</option>
-            {fixes.map((id) => (
-              <option key={id} value={id}>
-                {undone.includes(id) ? "Rolled back: " : ""}
-                {describeVersion(set, id)}
-              </option>
-            ))}
-          </select>
-        </label>
+        <div class="form-row">
+          <label>
+            Version with the fix
+            <select name="revision">
+              <option value="">None yet</option>
+              {fixes.map((id) => (
+                <option key={id} value={id}>
+                  {undone.includes(id) ? "Rolled back: " : ""}
+                  {describeVersion(set, id)}
+                </option>
+              ))}
+            </select>
+          </label>
+        </div>
       ),
     }),
     query: ({ reason, revision }) => ({

@@ -23,7 +23,7 @@ import { Checks } from "./checks.tsx";
 import { Revision } from "./revision.tsx";
 import { selectActions, type SetAction } from "./set_action.ts";
 import { describeSelection, formatClusterNames, formatStepName } from "./steps.ts";
-import { type ReleasesByCluster, StepClusters } from "./step_clusters.tsx";
+import { countReady, type ReleasesByCluster, StepClusters } from "./step_clusters.tsx";
 import { rewordMessage } from "./wording.ts";
 
 interface StepProps {
@@ -68,7 +68,7 @@ export function StepCard({ set, step, actions, clusters, releases }: StepCardPro
         <StepClusters set={set} step={step} releases={releases} />
       </div>
       <div class="step-part">
-        <StepWait set={set} step={step} />
+        <StepWait set={set} step={step} releases={releases} />
         <FreezeNote clusters={clusters.filter(({ metadata }) => own.has(metadata.name))} />
         <div class="toolbar step-actions">
           <ActionButtons actions={selectActions(actions, `step/${step.step}`)} />
@@ -81,13 +81,14 @@ export function StepCard({ set, step, actions, clusters, releases }: StepCardPro
 }
 
 /** Says what the step does or waits for. */
-function StepWait({ set, step }: StepProps): JSX.Element {
+function StepWait({ set, step, releases }: StepProps & { releases: ReleasesByCluster }): JSX.Element {
   const tone = getStepTone(step);
   const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
   const { state, nextRevision, failedRevision, ownClusters = step.clusters } = step;
   // The counts of the status include the clusters that the step shares with earlier ones.
   const total = Math.min(ownClusters || step.clusters, step.clusters);
   const updated = Math.max(0, total - Math.max(0, step.clusters - step.updated));
+  const ready = Math.min(updated, countReady(set, step, releases));
   const message = describeState(set, step);
   return (
     <>
@@ -117,11 +118,13 @@ function StepWait({ set, step }: StepProps): JSX.Element {
         </div>
       )}
       {message && <StepMessage set={set} step={step} text={rewordMessage(set, message)} />}
-      {state === "Progressing" && (
-        <Progress tone={tone} done={updated} total={total}>
-          {`${updated} of ${total} updated`}
-        </Progress>
-      )}
+      {state === "Progressing" && (releases
+        ? (
+          <Progress tone={tone} done={ready} total={total}>
+            {`${updated} of ${total} updated, ${ready} ready`}
+          </Progress>
+        )
+        : <p class="small">{updated} of {total} updated</p>)}
       <SoakProgress set={set} step={step} />
     </>
   );
@@ -205,7 +208,8 @@ function PinNote({ pin }: { pin: StepPin }): JSX.Element {
   return (
     <div class="step-note tone-paused">
       <h3>
-        Pinned by <bdi>{pin.by ?? "an unknown user"}</bdi> <Time at={pin.at} />
+        {pin.rollbackTo === undefined ? "Pinned" : "Rolled back"} by <bdi>{pin.by ?? "an unknown user"}</bdi>{" "}
+        <Time at={pin.at} />
       </h3>
       {pin.reason && <p class="message">{pin.reason}</p>}
       <p class="small">

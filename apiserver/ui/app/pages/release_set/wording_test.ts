@@ -36,6 +36,10 @@ Deno.test("a set's messages name the page's buttons in place of commands and fie
       "Choose Pin queued, and then Unpin. Next",
     [`If it needs none, run convoy unpin ${target} --revision ${ONLY}`]: "If it needs none, choose Name as fix",
     [`Pinned to revision ${ONLY} by ann; convoy unpin ends that`]: "Pinned to 1111111 by ann; Unpin ends that",
+    [`The newest revision, ${FIRST} (2222222 "Fix (a), b" by Ann), still has it`]:
+      'The newest version, 2222222 "Fix (a), b" by Ann, still has it',
+    [`If it needs no further fix, run "convoy unpin ${target} --revision ${ONLY} -n shop"`]:
+      "If it needs no further fix, select it below as the version with the fix",
     "The rollout is suspended by spec.suspend": "The rollout is paused",
     "No window in spec.strategy.steps[1].windows is open": "No deployment window is open",
   };
