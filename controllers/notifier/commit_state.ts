@@ -146,7 +146,7 @@ export class CommitTracker {
     const only = scope.age === 0 ? undefined : known.applications;
     // A commit that the branch no longer lists concerns every Release that uses it.
     const roots = scope.age === undefined ? this.#roots.filter((one) => this.#usesRepository(one)) : this.#roots;
-    const rows = await readCommit(scope, { roots, managers: this.#listManagers(), only });
+    const rows = await readCommit(scope, { roots, managers: this.#listManagers(), only, omitsLaterApplications: true });
     // The change of the parent triggers another reconcile.
     if (!rows) return { commit: known };
     // That no application reads the commit any more, for example after a mistyped source, ends no failure.

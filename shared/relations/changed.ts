@@ -105,6 +105,18 @@ export class Changes {
     return !attempt || findNewestAge(this.branch, attempt.first) < age;
   }
 
+  /**
+   * Whether the application was created after the commit's fetch, and nothing shows that the commit changes it. Its first
+   * attempt then has this commit only because that was the head.
+   */
+  isOnlyStartedAt(application: Application, age: number): boolean {
+    const set = isSet(application) ? undefined : this.view.findSet(application);
+    if (set && this.concerns(set, age)) return this.isOnlyStartedAt(set, age);
+    const createdAt = Date.parse(application.metadata.creationTimestamp ?? "");
+    return createdAt > Date.parse(this.branch.commits[age]!.fetchedAt) && !this.#isExplained(application, age) &&
+      !(isSet(application) && this.#changesItems(application, age));
+  }
+
   /** Like {@link concerns}, but not for a commit that counts only until a Release has read it. */
   isKnownToChange(application: Application, age: number): boolean {
     return this.concerns(application, age) &&

@@ -45,6 +45,8 @@ export interface CommitQuery {
   hasWarnings?: boolean;
   /** Omits the Releases and sets that have no Render of the commit, and so are not known to be suppliers. */
   omitsPossibleSuppliers?: boolean;
+  /** Omits the applications that were created later and that the commit does not change. A wait needs their results. */
+  omitsLaterApplications?: boolean;
 }
 
 const LAG_STATES: Record<SupplyLag["state"], CommitState> = {
@@ -86,6 +88,8 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
     const application = (isSet(relative.application) ? view.sets : view.releases).get(keyOf(relative.application)) ??
       relative.application;
     const isConcerned = only !== undefined || scope.concerns(application);
+    const mayOmit = query.omitsLaterApplications && !only && isConcerned && scope.age !== undefined;
+    if (mayOmit && scope.changes!.isOnlyStartedAt(application, scope.age!)) continue;
     const add = (result: CommitResult, as = relation): unknown =>
       rows.push({ ...result, application: title, relation: as });
     for (const { state, message } of lags) {

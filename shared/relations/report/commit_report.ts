@@ -153,7 +153,8 @@ export async function listApplications(scopes: ReadonlyMap<CommitScope, Applicat
   const readers: CommitApplication[] = [];
   for (const [scope, roots] of scopes) {
     const owners = new Map(roots.map((one) => [formatApplication(one), scope.view.findSet(one) ?? one]));
-    for (const row of (await readCommit(scope, { roots, omitsPossibleSuppliers: true }))!) {
+    const query = { roots, omitsPossibleSuppliers: true, omitsLaterApplications: true };
+    for (const row of (await readCommit(scope, query))!) {
       const owner = owners.get(row.application);
       if (owner && (row.state !== "Unrelated" || row.isDeployed || row.deployedBy)) rows.push({ ...row, scope, owner });
     }
