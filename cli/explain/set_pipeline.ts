@@ -5,6 +5,7 @@ import {
   describeRevision,
   describeStep,
   FINAL_STEP_NAME,
+  findEntryBeforeRevert,
   formatRunningVersions,
   formatShortHeadline,
   formatStepState,
@@ -60,7 +61,7 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
     revision: set.status?.revision,
     steps: listShownSteps(set).map((status) => ({
       ...status,
-      ...summarizeRevision(set, status.revision),
+      ...summarizeRevision(set, status.revision, findEntryBeforeRevert(set, status)?.sources),
       versions: formatRunningVersions(set, status),
       pin: pins.find(({ step }) => step === status.step),
     })),

@@ -8,6 +8,7 @@ import {
   describeRevision,
   describeStep,
   findApproval,
+  findEntryBeforeRevert,
   findSkip,
   formatShortHeadline,
   formatStepFlags,
@@ -275,7 +276,12 @@ function listDetails(
     ["Step:", [...earlier.map((entry) => entry.step), step].map((number) => describeStep(set, number)).join(", ")],
     ["Revision:", describeRevision(set, revision)],
     ...commits.length > 0 ? commits : included.map((other) => ["Includes:", describeRevision(set, other.revision)]),
-    ...current && current !== revision ? [["Replaces:", describeRevision(set, current)]] : [],
+    ...current && current !== revision
+      ? [[
+        "Replaces:",
+        describeRevision(set, current, findEntryBeforeRevert(set, { step, revision: current })?.sources),
+      ]]
+      : [],
     ...clusterNames.length > 0 ? [["Clusters:", formatNames(clusterNames, Infinity, ownClusters)]] : [],
   ]);
 }

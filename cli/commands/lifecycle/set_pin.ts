@@ -14,7 +14,9 @@ import {
   describeRevision,
   describeStep,
   describeWaitingLimit,
+  findEntryBeforeRevert,
   findReleaseStep,
+  formatRangeStart,
   formatRollbackOrigin,
   formatRunningVersions,
   formatStepVersions,
@@ -194,19 +196,21 @@ async function storePins(
     if (ownClusters === 0 && pins.length > 1) return [];
     const isRepeated = listActivePins(before, io.clock.now())
       .some((pin) => pin.step === step && pin.revision === revision && isUnfinishedRollback(before, pin));
+    const status = listSteps(before)[step - 1];
+    const recorded = findEntryBeforeRevert(before, status)?.sources;
+    const start = current === revision ? current : formatRangeStart(before, status);
     const change = isRepeated
       ? "still returns to"
       : current === revision
       ? "stays at"
       : current
-      ? `changes from ${describeRevision(set, current)} to`
+      ? `changes from ${describeRevision(set, current, recorded)} to`
       : "gets";
-    const status = listSteps(before)[step - 1];
     const from = status && formatRunningVersions(before, status).split(" -> ")[0];
     const to = formatStepVersions(before, step, revision);
     const rows = [
       ...from && to && from !== to ? [["Versions:", `${from} -> ${to}`]] : [],
-      ...toCommitRows(await fetchCommitRange(client, before, current, revision, context.report)),
+      ...toCommitRows(await fetchCommitRange(client, before, start, revision, context.report)),
     ];
     return [
       `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision)}`,

@@ -12,6 +12,7 @@ const MAX_LISTED = 20;
 
 /** IDs of a set's revisions, or source revisions of a Release. */
 export interface RevisionRange {
+  /** For a set, it can also be a result of `formatRangeStart`. */
   from: string;
   to: string;
 }
@@ -26,8 +27,16 @@ export async function listCommits(
   const branch = await findBranch(view, application);
   if (!branch || !await isGranted(view.client, application.metadata.namespace!, branch)) return undefined;
   const changes = new Changes(view, branch);
-  const findAge = (revision: string): number =>
-    isSet(application) ? changes.findRevisionAge(application, revision) : branch.findAge(revision) ?? Infinity;
+  const findAge = (text: string): number => {
+    if (!isSet(application)) return branch.findAge(text) ?? Infinity;
+    const [, step, revision = text] = /^(\d+)\/(.+)$/.exec(text) ?? [];
+    // The step may have started the rollback by now, so its last entry can be another one.
+    const { sources } =
+      application.status?.history?.findLast((one) => one.step === Number(step) && one.revision === revision) ?? {};
+    return sources
+      ? Math.min(...sources.map((source) => branch.findAge(source.revision) ?? Infinity))
+      : changes.findRevisionAge(application, revision);
+  };
   const from = findAge(range.from);
   const to = findAge(range.to);
   if (from + to === Infinity) return undefined;

@@ -2,7 +2,7 @@
 import { compareVersions, parseVersion } from "../../../base/semver/version/mod.ts";
 import { withChangingCommit } from "../../history/mod.ts";
 import { SET_NEXT, SET_ROLLOUT } from "../../metadata_keys.ts";
-import type { SetRevisionStatus, StepStatus } from "../../kinds/release_set_status.ts";
+import type { SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../kinds/release_set_status.ts";
 import { parseImageReference, removeImageName } from "../../queries/images.ts";
 import { MIN_HASH_LENGTH, shortenRevisions } from "../../queries/revision.ts";
 import type { Release, ReleaseSet } from "../../kinds/types.ts";
@@ -161,9 +161,30 @@ export function summarizeRevision(
   return { version: [...new Set(versions)].join(", "), subject, author };
 }
 
+/**
+ * Returns the history entry with which a step got its revision, if a revert has given that revision other sources since.
+ * The step keeps the entry's name, as its Releases do, because it has deployed none of the later commits.
+ */
+export function findEntryBeforeRevert(
+  set: Pick<ReleaseSet, "status">,
+  status: Pick<StepStatus, "step" | "revision"> | undefined,
+): SetHistoryEntry | undefined {
+  const entry = set.status?.history?.findLast(({ step }) => step === status?.step);
+  return entry?.sources && entry.revision === status?.revision ? entry : undefined;
+}
+
+/** Returns the start of a range of commits for what a step runs: the ID of its revision, or `STEP/ID` before a revert. */
+export function formatRangeStart(set: Pick<ReleaseSet, "status">, status: StepStatus | undefined): string | undefined {
+  return findEntryBeforeRevert(set, status) ? `${status!.step}/${status!.revision}` : status?.revision;
+}
+
 /** Returns a text such as `3c1f0a9b2d4e (4f2a9c1 "Fix the cart" by Ann)`. */
-export function describeRevision(set: Pick<ReleaseSet, "status">, id: string): string {
-  const { version, subject, author } = summarizeRevision(set, id);
+export function describeRevision(
+  set: Pick<ReleaseSet, "status">,
+  id: string,
+  recorded?: SetRevisionStatus["sources"],
+): string {
+  const { version, subject, author } = summarizeRevision(set, id, recorded);
   const details = [version, subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
   return details ? `${id} (${details})` : id;
 }

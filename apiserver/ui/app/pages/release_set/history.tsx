@@ -30,7 +30,7 @@ export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[
       width: "16%",
       cell: (entry) => <bdi>{formatStepName(set, entry)}</bdi>,
     },
-    { title: "Version", cell: (entry) => <DeployedRevision set={set} entry={entry} /> },
+    { title: "Version", cell: (entry) => <Revision set={set} id={entry.revision} step={entry.step} entry={entry} /> },
     {
       title: "Result",
       sortBy: ({ result }) => result,
@@ -75,11 +75,4 @@ function Cause({ set, entry }: { set: ReleaseSet; entry: SetHistoryEntry }): JSX
       {message && <div class="message muted">{message}</div>}
     </>
   );
-}
-
-/** An entry has its own sources if a revert has since given the revision another commit. */
-function DeployedRevision({ set, entry }: { set: ReleaseSet; entry: SetHistoryEntry }): JSX.Element {
-  const { revision, sources, startedAt } = entry;
-  const status = sources && { revisions: [{ revision, sources, createdAt: startedAt, passedSteps: 0 }] };
-  return <Revision set={{ ...set, status: { ...set.status, ...status } }} id={revision} step={entry.step} />;
 }

@@ -1,6 +1,12 @@
 /** The first tab of a ReleaseSet: its pipeline, revisions, problems and strategy. @module */
 import type { JSX } from "preact";
-import type { ReleaseSet, ReleaseSetStatus, SetRevisionStatus, StepStatus } from "../../../../../shared/api/mod.ts";
+import type {
+  ReleaseSet,
+  ReleaseSetStatus,
+  SetHistoryEntry,
+  SetRevisionStatus,
+  StepStatus,
+} from "../../../../../shared/api/mod.ts";
 import { Badge, type Column, Table, type Tone } from "../../components/mod.ts";
 import { Conditions } from "../common/conditions.tsx";
 import { formatMessage, formatReason } from "../common/format.ts";
@@ -9,7 +15,12 @@ import { Version } from "../common/version.tsx";
 import { Time } from "../../components/time.tsx";
 import { CLUSTER_STATES, ClusterBar } from "./cluster_bar.tsx";
 import type { SetAction } from "./set_action.ts";
-import { listShownSteps, readSetHeadline } from "../../../../../shared/api/state/mod.ts";
+import {
+  findEntryBeforeRevert,
+  listShownSteps,
+  readSetHeadline,
+  summarizeRevision,
+} from "../../../../../shared/api/state/mod.ts";
 import { withQuery } from "../../router.ts";
 import { ActionButton } from "../actions/action_bar.tsx";
 import { findRemedy } from "./set_actions.ts";
@@ -138,24 +149,49 @@ function Headline({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): 
 /** An older revision is shown only while a step has it. */
 const RECENT = 4;
 
+interface Card {
+  revision: SetRevisionStatus;
+  entry?: SetHistoryEntry;
+  positions: [Tone, string][];
+}
+
 function RevisionStrip({ set }: { set: ReleaseSet }): JSX.Element | null {
   const steps = listShownSteps(set);
-  const shown = (set.status?.revisions ?? []).map((revision) => ({
+  const revisions = set.status?.revisions ?? [];
+  // A step that got a revision before a revert appears under the commit that it has deployed.
+  const shown = revisions.map((revision): Card => ({
     revision,
-    positions: steps.flatMap((step) => locate(set, revision, step)),
+    positions: steps.flatMap((step) =>
+      locate(set, revision, findEntryBeforeRevert(set, step) ? { ...step, revision: undefined } : step)
+    ),
   })).filter(({ positions }, index) => index < RECENT || positions.length > 0);
+  const earlier = Map.groupBy(
+    steps.filter((step) => findEntryBeforeRevert(set, step)),
+    (step) => JSON.stringify([step.revision, findEntryBeforeRevert(set, step)!.sources]),
+  );
+  for (const own of earlier.values()) {
+    const entry = findEntryBeforeRevert(set, own[0])!;
+    const revision = revisions.find((one) => one.revision === entry.revision);
+    if (!revision) continue;
+    const positions = own.flatMap((step) => locate(set, revision, { ...step, nextRevision: undefined }));
+    const index = shown.findLastIndex((card) => card.revision.createdAt > entry.startedAt && !card.entry);
+    shown.splice(index + 1, 0, { revision, entry, positions });
+  }
   if (shown.length === 0) return null;
   return (
     <Section title="Versions">
       <ol class="revision-strip">
-        {shown.map(({ revision, positions }) => (
-          <li key={revision.revision} class={positions.length === 0 ? "unused" : undefined}>
-            <Revision set={set} id={revision.revision} />
+        {shown.map(({ revision, entry, positions }) => (
+          <li key={`${revision.revision} ${entry?.step}`} class={positions.length === 0 ? "unused" : undefined}>
+            <Revision set={set} id={revision.revision} entry={entry} />
             <div class="positions">
               {positions.map(([tone, text], i) => <Badge key={i} tone={tone}>{text}</Badge>)}
             </div>
             <div class="muted small">
-              <Time at={revision.createdAt} /> · passed {Math.min(revision.passedSteps, steps.length)} of {steps.length}
+              <Time at={entry?.startedAt ?? revision.createdAt} />
+              {entry
+                ? ` · restored by ${summarizeRevision(set, revision.revision).version}`
+                : ` · passed ${Math.min(revision.passedSteps, steps.length)} of ${steps.length}`}
             </div>
           </li>
         ))}

@@ -7,6 +7,7 @@ import {
   describeStep,
   findRolledBackRevision,
   findStoppedChange,
+  formatRangeStart,
   formatRollbackOrigin,
   getRevision,
   isNewerRevision,
@@ -186,7 +187,7 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
           resource={RELEASE_SETS}
           owner={set.metadata}
           repository={findRepository(set, to)}
-          from={revision}
+          from={formatRangeStart(set, status)}
           to={to}
         />
       )}

@@ -1,7 +1,8 @@
 /** Identifies a revision of a ReleaseSet by its commit or version. @module */
 import { Fragment, type JSX } from "preact";
-import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import type { ReleaseSet, SetHistoryEntry, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
+  findEntryBeforeRevert,
   getRevision,
   listShownSources,
   listStepVersions,
@@ -22,13 +23,23 @@ export function findRepository(set: ReleaseSet, id: string): VersionProps["repos
     : undefined;
 }
 
-/** With `step`, it also lists the images and the chart. With `current`, it lists those that run in that step. */
+interface RevisionProps {
+  set: ReleaseSet;
+  id: string;
+  /** Also lists the images and the chart of the revision in this step. */
+  step?: number;
+  /** Lists those that run in this step. */
+  current?: StepStatus;
+  /** An entry has its own sources if a revert has since given the revision another commit. */
+  entry?: SetHistoryEntry | undefined;
+}
+
 export function Revision(
-  { set, id, step = 0, current }: { set: ReleaseSet; id: string; step?: number; current?: StepStatus },
+  { set, id, step = 0, current, entry = findEntryBeforeRevert(set, current) }: RevisionProps,
 ): JSX.Element {
   const { namespace = "" } = set.metadata;
-  const { subject, author } = summarizeRevision(set, id);
-  const named = listShownSources(getRevision(set, id)).filter(({ revision }) => revision);
+  const { subject, author } = summarizeRevision(set, id, entry?.sources);
+  const named = (entry?.sources ?? listShownSources(getRevision(set, id))).filter(({ revision }) => revision);
   // Several sources can be at one commit.
   const sources = [...new Map(named.map((source) => [formatVersion(source.revision!), source]))];
   const details = [author && `by ${author}`, needsRevisionId(set, id) && `revision ${id}`].filter(Boolean).join(" · ");
