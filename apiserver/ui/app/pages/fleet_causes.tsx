@@ -10,7 +10,7 @@ import { apiPath, CLUSTERS, RELEASE_SETS, RELEASES, SOURCE_RESOURCES } from "../
 import { Badge, NameLink } from "../components/mod.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
 import { releaseActions } from "./actions/release_actions.tsx";
-import { formatMessage, formatReason } from "./common/format.ts";
+import { formatMessage, formatReason, MAX_CAUSE_LENGTH } from "./common/format.ts";
 import { Message } from "./common/message.tsx";
 import { findBlock, listHolds } from "./release/notices.tsx";
 import { findRemedy, listSetActions } from "./release_set/set_actions.ts";
@@ -21,8 +21,7 @@ import { type FleetApplication, type FleetRelease, TONES } from "../fleet/model.
 const SHOWN = 6;
 /** Each Release of the list can need a request. */
 const SHOWN_MORE = 30;
-/** About three lines. */
-const MAX_CAUSE_LENGTH = 320;
+
 const PAGES = [RELEASES, RELEASE_SETS, CLUSTERS, ...SOURCE_RESOURCES];
 
 export function Causes(

@@ -136,7 +136,8 @@ export function Conditions(
                 ? `This result is stale: ${formatMessage(stale[type])}`
                 : messages[type] ?? describe(condition, release)}
             </p>
-            {condition && (
+            {/* A condition keeps its time while it passes from one wait to the next. */}
+            {condition && (condition.status !== "Unknown" || isOutdated) && (
               <p class="muted small">
                 Changed <Time at={condition.lastTransitionTime} />
                 {isOutdated && " · before the last change of the settings"}

@@ -10,6 +10,9 @@ export function abbreviateRevision(revision: string): string {
 
 export { shortenCommits };
 
+/** The length to which a list cuts the cause of a problem. It has room for the address of an image. */
+export const MAX_CAUSE_LENGTH = 360;
+
 /**
  * Returns the commit of a revision or of a bare hash.
  * @param isGit whether the source is a GitRepository. Otherwise, a SHA-256 hash is the digest of an artifact.

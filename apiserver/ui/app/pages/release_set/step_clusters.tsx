@@ -14,7 +14,7 @@ import { RELEASES } from "../../api/resources.ts";
 import { Badge, Icon, type Tone } from "../../components/mod.ts";
 import { type FleetRelease, TONES } from "../../fleet/model.ts";
 import { objectHref, withQuery } from "../../router.ts";
-import { formatCount, formatReason } from "../common/format.ts";
+import { formatCount, formatReason, MAX_CAUSE_LENGTH } from "../common/format.ts";
 import { Bar } from "../common/layout.tsx";
 import { Message } from "../common/message.tsx";
 import { causeHref } from "../release/cause_link.ts";
@@ -111,7 +111,7 @@ function Cause({ release: { metadata }, cause }: { release: FleetRelease; cause:
   const { type = "", reason, summary, message } = cause;
   return (
     <a class="cluster-cause" href={causeHref(metadata.namespace!, metadata.name, { type, reason })}>
-      <Message text={summary ?? shortenCause(message)} />
+      <Message text={summary ?? shortenCause(message, MAX_CAUSE_LENGTH)} />
     </a>
   );
 }
