@@ -266,11 +266,20 @@ async function toHoldContext(ctx: PredictContext): Promise<HoldContext> {
 
 /** Returns the old side of the diff if there is no Render of the base, as when the change fixes a render error. */
 function replaceBase(
-  { release, findings, deployed }: PredictContext,
+  { release, findings, deployed, standIn }: PredictContext,
   { base }: RenderedSides,
   merged: MergedRender,
 ): RenderFacts | undefined {
-  if (!findCurrentRender(release)) return NO_OBJECTS;
+  if (!findCurrentRender(release)) {
+    // Convoy has deployed nothing, but another tool may have.
+    if (base instanceof RenderFailure && selectMode(release) === "Observe") {
+      const effect = "all its objects appear as added, and its deletions are unknown";
+      // With a cluster, the base is rendered with real Secret data.
+      const cause = standIn ? `: ${base.message}` : "";
+      findings.addGap("Limitation", undefined, `it cannot be rendered without the change, so ${effect}${cause}`);
+    }
+    return NO_OBJECTS;
+  }
   const isOutage = base instanceof RenderFailure && base.kind === "Unavailable";
   if (!deployed || isOutage || !merged.isExact || hasSecretInputs(release, [deployed])) {
     const cause = isOutage ? `: ${base.message}` : ", and the deployed Render may have Secret data";

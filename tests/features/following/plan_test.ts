@@ -45,7 +45,7 @@ testFollowing(
     assert.doesNotMatch(formatPlanText(moves), /confirm|convertedFrom|convoy-hub/);
 
     const broken = await fleet.plan({ "root/templates/broken.yaml": "{{ end }}" });
-    assert.deepEqual(summarize(broken), ["Failed", "Install root.c1"]);
+    assert.deepEqual(summarize(broken), ["Failed", "Update root.c1"]);
     assert.match(formatPlanText(broken), /Rejected:\n.*\n.*Cannot convert Application argocd\/root.*broken\.yaml/);
   },
 );

@@ -62,6 +62,15 @@ Deno.test("a new tag in a HelmRelease shows the image, the restart and the diff 
   assert.deepEqual([result, verdict], ["Changed", "PassedWithNotes"]);
 });
 
+Deno.test("the repair of an application passes, and says that its deletions are unknown", async () => {
+  const kustomization = "cart/kustomization.yaml";
+  await using clone = await LocalClone.open({ ...ARGO_INPUT, [kustomization]: "resources: [deployment.yaml, gone]" });
+  await clone.write({ [kustomization]: "resources: [deployment.yaml]" });
+  const { code, out } = await clone.plan("--check");
+  assert.equal(code, 0, out);
+  assert.match(out, /all its objects appear as added, and its deletions are unknown: .*gone/);
+});
+
 Deno.test("a report has the hooks, restarts and deletions of Applications, and no advice about Convoy", async () => {
   await using clone = await LocalClone.open({ ...ARGO_INPUT, "cart/claim.yaml": CLAIM, "cart/hook.yaml": HOOK });
   await clone.write({
