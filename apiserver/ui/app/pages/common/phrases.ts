@@ -58,6 +58,11 @@ export function splitAtReferences(text: string): string[] {
   return reword(text).split(REFERENCE);
 }
 
+/** Replaces each ID of a set's revision for which `rename` returns a name. */
+export function renameRevisions(text: string, rename: (id: string) => string | undefined): string {
+  return text.replace(/\b(?:[Rr]evision )?([0-9a-f]{12})\b/g, (match, id) => rename(id) ?? match);
+}
+
 function reword(text: string): string {
   const plain = PHRASES.reduce((result, [phrase, words]) => result.replace(phrase, words), text);
   return plain[0] === text[0] ? plain : plain.charAt(0).toUpperCase() + plain.slice(1);

@@ -2,6 +2,7 @@
 import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
 import { getRevision, nameRevision, summarizeRevision } from "../../../../../shared/api/state/mod.ts";
 import { formatMessage } from "../common/format.ts";
+import { renameRevisions } from "../common/phrases.ts";
 
 /** Whether the ID is needed, because no commit names the revision or another revision has the same one. */
 export function needsRevisionId(set: ReleaseSet, id: string): boolean {
@@ -20,9 +21,7 @@ export function describeVersion(set: ReleaseSet, id: string): string {
 
 /** Replaces the commands, field paths, timestamps and revision IDs in a message of the set. */
 export function rewordMessage(set: ReleaseSet, message: string): string {
-  return formatMessage(message, true)
-    .replace(
-      /\b(?:[Rr]evision )?([0-9a-f]{12})\b/g,
-      (text, id) => getRevision(set, id) && !needsRevisionId(set, id) ? summarizeRevision(set, id).version : text,
-    );
+  const rename = (id: string): string | undefined =>
+    getRevision(set, id) && !needsRevisionId(set, id) ? summarizeRevision(set, id).version : undefined;
+  return renameRevisions(formatMessage(message, true), rename);
 }
