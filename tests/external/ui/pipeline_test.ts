@@ -11,7 +11,7 @@ import { checkAccessibility, type Page, startBrowser } from "../../support/ui/br
 import { adminKubeconfig, confirm, openTab, see } from "../../support/ui/pages.ts";
 
 const RBAC = "rbac.authorization.k8s.io";
-const APPROVER = "maximiliane.featherstonehaugh@platform-engineering.example.com";
+const APPROVER = "production.release.approvers@platform-engineering.example.com";
 /** These names have 60 characters, and differ at their ends. */
 const SET = "customer-facing-checkout-and-payment-orchestration-service-a";
 const OTHER_SET = SET.replace(/a$/, "b");

@@ -11,7 +11,7 @@ import { checkAccessibility, startBrowser } from "../../support/ui/browser.ts";
 import { adminKubeconfig, confirm, openTab, preview, see } from "../../support/ui/pages.ts";
 
 const NAME = "checkout-payment-reconciliation-worker-europe-west-secondary";
-const USER = "alexandra.konstantinopoulou@platform-engineering.example.com";
+const USER = "production.on-call.engineer@platform-engineering.example.com";
 const JARGON = /sha256-|\bsha1:|\bspec\.\w|\d{4}-\d\d-\d\dT|\bRenders?\b|Applied\s+Applied|\bconvoy [a-z]+ /g;
 const OVERFLOWS = `[...document.querySelectorAll("html, main, .scroller, dialog")]
   .filter((element) => element.scrollWidth > element.clientWidth).map((element) => element.className || element.tagName)`;

@@ -16,8 +16,8 @@ import {
 import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts";
 import { RELEASES } from "../../api/resources.ts";
 import { type Column, SIGNALS } from "../../components/mod.ts";
-import { getMemberStep } from "../../fleet/model.ts";
-import { findCondition, SIGNAL_TITLES, SignalBadge, StateBadge } from "./conditions.tsx";
+import { getMemberStep, SIGNAL_TITLES } from "../../fleet/model.ts";
+import { findCondition, SignalBadge, StateBadge } from "./conditions.tsx";
 import { formatCluster } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
 import { locateVersions, Version } from "./version.tsx";
@@ -50,7 +50,7 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
     },
     {
       title: "State",
-      width: "16%",
+      width: "12%",
       sortBy: (release) => OVERALL_STATES.indexOf(summarize(release).overall),
       cell: (release) => <StateBadge release={release} stale={stale} />,
     },
@@ -61,8 +61,8 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
         <VersionText change={summarizeVersion(release)} title={formatVersionChange(readImages(release), "\n")} />
       ),
     },
-    ...SIGNALS.map((type) => ({
-      title: SIGNAL_TITLES[type] ?? type,
+    ...SIGNALS.map((type, index) => ({
+      title: SIGNAL_TITLES[index]!,
       width: "4.2rem",
       isSecondary: true,
       cell: (release: Release) => (
