@@ -48,7 +48,8 @@ testFollowing(
   async (root) => {
     await check(root, { "README.md": "Text", "base/unused.yaml": "a: 1" }, "Passed");
     await check(root, { "api/a.yaml": configMap("api", { a: "2" }, "default") }, "Passed");
-    await check(root, { "root/web.yaml": child("web") }, "Passed");
+    const repair = await check(root, { "root/web.yaml": child("web") }, "PassedWithNotes");
+    assert.match(repair, /it cannot be rendered without the change, so all its objects appear as added/);
     await check(root, { "root/web.yaml": undefined, "web/kustomization.yaml": undefined }, "Passed");
   },
 );
