@@ -23,8 +23,8 @@ export interface Group {
   environment: Environment;
 }
 
-/** The most CPU time and elapsed time of a file of `deno task test`, which must take under two minutes on two cores. */
-const QUICK_LIMITS: FileTime = [2, 10];
+/** The most CPU time and elapsed time of a file of `deno task test`, which must take under two minutes on two slow cores. */
+const QUICK_LIMITS: FileTime = [1, 10];
 /** A file without a record counts as quick, so that a new test runs by default. */
 const UNRECORDED: FileTime = [0.5, 0.5];
 /** Loading Convoy takes seconds, so files share a process. The cost of starting git grows with the size of the process. */
@@ -33,7 +33,7 @@ const GROUP_SECONDS = 200;
 const SIMULATED_GROUP_SECONDS = 500;
 
 const TIMES = readTimes();
-const getTime = (file: string): FileTime => TIMES[file] ?? UNRECORDED;
+export const getTime = (file: string): FileTime => TIMES[file] ?? UNRECORDED;
 const readSource = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 const inFolder = (...names: string[]) => (file: string): boolean =>
   names.some((name) => file.startsWith(`tests/${name}/`));

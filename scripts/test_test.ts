@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { listSlowBuilds } from "../tests/support/programs/install.ts";
 import { findFiles, ROOT } from "./repository.ts";
 import { isolateEnvironment, parseSummary, runGroup } from "./test_process.ts";
-import { LARGE_TABLES, listRotatedOut, MAIN_PATHS, TURNS } from "./test_rotation.ts";
+import { isLarge, listRotatedOut, MAIN_PATHS, TURNS } from "./test_rotation.ts";
 import { groupTestFiles, listRestartModes, selectPart, SUITES } from "./test_suites.ts";
 
 const FILES = findFiles(/_test\.tsx?$/);
@@ -35,7 +35,7 @@ Deno.test("each rotating file runs once in consecutive turns, unless it compiles
   for (const [file, turns] of omitted) {
     const runs = listSlowBuilds([file]).length > 0 ? 0 : 1;
     assert.deepEqual([FILES.includes(file), turns.length], [true, TURNS - runs], file);
-    if (!LARGE_TABLES.includes(file)) assert.match(file, /^tests\/(external|guides)\//);
+    if (!isLarge(file)) assert.match(file, /^tests\/(external|guides)\//);
   }
   assert.deepEqual(MAIN_PATHS.filter((file) => omitted.has(file) || !FILES.includes(file)), []);
   assert.deepEqual(listSlowBuilds(MAIN_PATHS), []);
