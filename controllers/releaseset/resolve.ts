@@ -2,10 +2,10 @@
 import type { ReleaseSet } from "../../shared/api/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { type Followed, getItemsSource, getsSameRevisions, qualify } from "../../shared/releaseset/order/mod.ts";
-import { formatRepositoryFailure, listActivePins } from "../../shared/api/state/mod.ts";
+import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { findParentWait } from "../../shared/hub/parent/mod.ts";
-import { getSourceArtifact } from "../../shared/hub/source_use/mod.ts";
+import { describeFailedRepository, getSourceArtifact } from "../../shared/hub/source_use/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { Pass } from "./load.ts";
@@ -24,10 +24,10 @@ export async function resolveNewest(
       "mean other clusters now: revert that change, or run convoy unpin";
     return { reason: "PinOutdated", message };
   }
-  const inputs = await cache.inputs.read(deps, set, selected, signal).catch((error): InputWait => {
+  const inputs = await cache.inputs.read(deps, set, selected, signal).catch(async (error): Promise<InputWait> => {
     if (!(error instanceof ArtifactPendingError)) throw error;
     // A lost artifact is usually back within seconds, which is not worth a status. A rollback must not wait for it.
-    const failure = describeFailedRepository(deps, set);
+    const failure = await describeFailedRepository(set, (key) => deps.repositories.get(key));
     if (!failure && listActivePins(set, now).length === 0) throw error;
     return { reason: "WaitingForSource", message: failure ?? error.message };
   });
@@ -51,14 +51,6 @@ export async function resolveNewest(
   else await cache.store.keep(set, revisions, inputs);
   noteSources(revisions.progress.revisions[0]!, listItemSources(deps, set, inputs));
   return inputs;
-}
-
-function describeFailedRepository({ repositories }: SetDeps, { metadata, status }: ReleaseSet): string | undefined {
-  for (const { kind, name, namespace = metadata.namespace } of status?.sources ?? []) {
-    const key = `${namespace}/${name}`;
-    const ready = kind === "GitRepository" && findCondition(repositories.get(key)?.status?.conditions, "Ready");
-    if (ready && ready.status === "False") return formatRepositoryFailure(key, ready);
-  }
 }
 
 /** A commit of the items names a revision, unless it also has files for the Releases, which may not be pinned at it. */

@@ -33,7 +33,7 @@ import { getRuleSuffix, hasHealthPrefix } from "../../shared/api/state/mod.ts";
 const UNWATCHED_POLL_MS = 30_000;
 
 export interface EntryResult
-  extends EntryHealth, Pick<ManagedEntry, "cause" | "lastHealthy" | "hasOutdatedPods" | "recovery"> {
+  extends EntryHealth, Pick<ManagedEntry, "cause" | "isStarting" | "lastHealthy" | "hasOutdatedPods" | "recovery"> {
   assessedRenderRef: string | undefined;
   /** Names the rule that assessed the object, if one did. */
   ruleSuffix?: string | undefined;

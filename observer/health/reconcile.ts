@@ -231,6 +231,7 @@ function toInventoryEntries(entries: InventoryHealth["entries"], now: number): A
       state,
       ...detail,
       cause,
+      isStarting: assessed.isStarting || undefined,
       // A following root can have 10,000 such entries, and they must fit in one request.
       lastHealthy: entry.group === GROUP && hasHealthPrefix(message, "Ignored") ? undefined : lastHealthy,
       hasOutdatedPods,
@@ -245,6 +246,6 @@ function toInventoryEntries(entries: InventoryHealth["entries"], now: number): A
 }
 
 function toUnknownResult(entry: ManagedEntry, message: string): InventoryHealth["entries"][number] {
-  const { cause, pods, recovery, assessedRenderRef } = entry;
-  return { entry, state: "Unknown", message, cause, pods, recovery, current: false, assessedRenderRef };
+  const { cause, isStarting, pods, recovery, assessedRenderRef } = entry;
+  return { entry, state: "Unknown", message, cause, isStarting, pods, recovery, current: false, assessedRenderRef };
 }

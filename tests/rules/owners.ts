@@ -58,7 +58,7 @@ export function statusOwner(path: string): string | undefined {
 }
 
 const HEALTH_FIELD =
-  /^\.(state|message|cause|hasOutdatedPods|isPromoting|isTimed|promotedAt|(lastHealthy|pods|recovery)(\.\w+)?|assessedRenderRef)$/;
+  /^\.(state|message|cause|hasOutdatedPods|isStarting|isPromoting|isTimed|promotedAt|(lastHealthy|pods|recovery)(\.\w+)?|assessedRenderRef)$/;
 
 /** Returns the field managers that may own an inventory path. Only list keys have more than one. */
 export function inventoryOwners(path: string): string[] | undefined {

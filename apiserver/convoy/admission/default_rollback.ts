@@ -31,6 +31,7 @@ import {
 import { equalJson, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
+import { describeFailedRepository } from "../../../shared/hub/source_use/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { type Application, awaitsParent, isSet } from "../../../shared/relations/mod.ts";
 import type { AdmissionRequest } from "../../generic/mod.ts";
@@ -43,7 +44,9 @@ const CAUSES: Record<StoppedChange["cause"], string> = {
   Unrendered: "could not be rendered",
   Failed: "has failed",
   Withdrawn: "was withdrawn",
-  Stalled: "is still rolling out",
+  Retrying: "has failed",
+  FailingPods: "has failing Pods",
+  Overdue: "is still rolling out",
 };
 
 /** @throws StatusError 409 */
@@ -87,7 +90,7 @@ async function describeMissedChange(deps: FreezeDeps, release: Release): Promise
     .map(({ value }) => parseJson(value) as unknown as ReleaseSet).find((set) => isMember(set, release));
   const step = set && findReleaseStep(set, release);
   if (!step || hasFailed(set, step)) return undefined;
-  const change = findStoppedChange(set, step, deps.clock.now());
+  const change = findStoppedChange(set, step);
   if (!change) return await describeUnreadInputs(deps, set);
   return hasChange(set, release, change) ? undefined : describeChange(set, change);
 }
@@ -96,18 +99,16 @@ async function describeMissedChange(deps: FreezeDeps, release: Release): Promise
 async function describeUnreadInputs(deps: FreezeDeps, set: ReleaseSet): Promise<string | undefined> {
   const { reason, message = "" } = getRolloutCondition(set) ?? {};
   const isWaiting = reason === "WaitingForSource" && !parseAwaitedParent(message);
-  const failure = isWaiting || reason === "LimitExceeded" ? message : await findFailedRepository(deps, set);
+  const failure = isWaiting || reason === "LimitExceeded"
+    ? message
+    : await describeFailedRepository(set, (key) => getRepository(deps, key));
   if (failure) return `its newest revision could not be fetched or rendered (${failure})`;
   return await hasUnrenderedManifest(deps, set) ? UNRENDERED_MANIFEST : undefined;
 }
 
-async function findFailedRepository({ storage }: FreezeDeps, set: ReleaseSet): Promise<string | undefined> {
-  for (const { kind, name, namespace = set.metadata.namespace } of set.status?.sources ?? []) {
-    const stored = kind === "GitRepository" && await storage.get(`/${GROUP}/gitrepositories/${namespace}/${name}`);
-    const { status } = stored ? parseJson(stored.value) as Partial<GitRepository> : {};
-    const ready = findCondition(status?.conditions, "Ready");
-    if (ready?.status === "False") return `GitRepository ${name}: ${ready.reason}`;
-  }
+async function getRepository({ storage }: FreezeDeps, key: string): Promise<GitRepository | undefined> {
+  const stored = await storage.get(`/${GROUP}/gitrepositories/${key}`);
+  return stored ? parseJson(stored.value) as unknown as GitRepository : undefined;
 }
 
 /** @throws StatusError 409 if the rollback would not undo the change that has stopped, and the Releases are well */
@@ -116,7 +117,7 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
   const now = deps.clock.now();
   const steps = listSteps(set).filter(({ step, ownClusters }) => only ? step === only : ownClusters !== 0)
     .map(({ step }) => step);
-  const change = steps.map((step) => findStoppedChange(set, step, now)).find(Boolean);
+  const change = steps.map((step) => findStoppedChange(set, step)).find(Boolean);
   const cause = change ? describeChange(set, change) : await describeUnreadInputs(deps, set);
   const rollback = planRollback(set, only, now);
   if (!cause || typeof rollback === "string" || steps.some((step) => hasFailed(set, step))) return;

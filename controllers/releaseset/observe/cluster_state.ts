@@ -40,6 +40,7 @@ export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[
       settlesAt: latest(existing.flatMap((m) => m.settlesAt ?? [])),
       podsUnknown: existing.find((m) => m.podsUnknown)?.podsUnknown,
       isDown: existing.some((m) => m.isDown),
+      hasFailingPods: existing.some((m) => m.hasFailingPods),
       tolerated: existing.find((m) => m.tolerated)?.tolerated,
       controllerWait: existing.find((m) => m.controllerWait)?.controllerWait,
       difference: (existing.find((m) => m.difference?.isInPods) ?? existing.find((m) => m.difference))?.difference,

@@ -40,6 +40,7 @@ interface Result {
   state: string | undefined;
   message?: string | undefined;
   cause?: string | undefined;
+  isStarting?: boolean | undefined;
   /** The object that was assessed. */
   object?: Unstructured | undefined;
 }
@@ -93,7 +94,7 @@ export class Causes {
       if (object && runsPods(object) && results.target) {
         if (!poller?.follows(object)) {
           poller?.stop();
-          poller = new CausePoller(this.#pollerDeps(key, results.target), object, poller ? undefined : recorded?.cause);
+          poller = new CausePoller(this.#pollerDeps(key, results.target), object, poller ? undefined : recorded);
         }
         poller.update(object, (state === "Degraded" || state === "Failed") && state !== recorded?.state);
         if (failsRollout && state !== recorded?.state && poller.urgentSearch) searches.push(poller.urgentSearch);
@@ -111,12 +112,13 @@ export class Causes {
     }
     for (const { id, renderRef, result, recorded } of subjects) {
       const poller = pollers.get(id);
-      const cause = (poller ?? recorded)?.cause;
+      const { cause, isStarting } = poller ?? recorded ?? {};
       const isSearching = poller?.urgentSearch !== undefined;
       // `addCause` checks whether the message already contains the cause. A cause from the inventory is already
       // redacted, so both texts are redacted before that comparison.
       result.message &&= await redact(renderRef, result.message);
       if (cause) addCause(result, await redact(renderRef, cause));
+      if (cause && isStarting) result.isStarting = true;
       if (!result.object && !isSearching) {
         poller?.stop();
         pollers.delete(id);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { createMetrics } from "../../../shared/base/runtime/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { EVENTS } from "../../../shared/kube/controller/mod.ts";
 import { hookRunAnnotations } from "../../../shared/render/pipeline/mod.ts";
 import { hooksWriter } from "../../../shared/status/inventory/mod.ts";
 import { createWriterDeps } from "../../../shared/status/release/mod.ts";
@@ -107,6 +108,24 @@ Deno.test("a crash loop of the newest revision is reported once, and cleared on 
   env.requests.length = 0;
   await env.advance(60_000, 5_000);
   assert.deepEqual([reads(env), (await entry(env)).cause], [[], undefined]);
+});
+
+Deno.test("a failing probe counts as starting until it has used up its time", async () => {
+  await using env = await deploy(statefulSet, unavailable);
+  const containers = [{ name: "c", image: "img:1", readinessProbe: { tcpSocket: { port: 80 } } }];
+  const manifest = { apiVersion: "v1", kind: "Pod", metadata: { name: "web-0", namespace: NS }, spec: { containers } };
+  const pod = await addChild(env, statefulSet, manifest);
+  const state = { running: { startedAt: new Date(env.clock.now()).toISOString() } };
+  await env.setObjectStatus(manifest, { phase: "Running", containerStatuses: [{ name: "c", state }] });
+  const involvedObject = { ...pod.metadata, kind: "Pod", fieldPath: "spec.containers{c}" };
+  const event = { ...manifest, kind: "Event", spec: undefined, involvedObject, message: "Readiness probe failed: 503" };
+  await env.target.create(EVENTS, event);
+  await untilMessage(env, /is failing its readiness probe/);
+  assert.equal((await entry(env)).isStarting, true);
+  await assertUnchangedByRestart(env);
+  await env.advance(40_000, 2_000);
+  const { cause, isStarting } = await entry(env);
+  assert.deepEqual([cause, isStarting], ["container c is failing its readiness probe", undefined]);
 });
 
 Deno.test("the scheduler is quoted, even if the Pod is on a later page of a large workload", async () => {

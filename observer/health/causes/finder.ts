@@ -1,5 +1,5 @@
 /** Reads a workload's Pods and Events to find out why it is unhealthy. @module */
-import { getItems, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
+import { getField, getItems, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { LiveObject } from "../../live/mod.ts";
 import {
@@ -45,6 +45,8 @@ export function isFailingJob(object: LiveObject): boolean {
 
 /** Searches the Pods of one workload. Each call reads at most one page of Pods and the Events of one Pod. */
 export class CauseFinder {
+  /** Whether the last search found only a probe that still has time to pass. */
+  isStarting: boolean = false;
   /** Where the search of a large workload continues: at the Pod that last had a cause, or else at the next page. */
   #position: { owner: string | undefined; pod?: string; page?: string } | undefined;
 
@@ -56,6 +58,7 @@ export class CauseFinder {
 
   /** Returns the current cause. If there are several, prefers `previous`, so that the status does not alternate. */
   async find(workload: LiveObject, previous: string | undefined, now: number): Promise<string | undefined> {
+    this.isStarting = false;
     if (workload.kind === "Pod") return await this.#inspect(workload, now);
     const owner = await this.#findPodOwner(workload);
     const rejection = matchCondition(owner ?? workload, "ReplicaFailure", "True");
@@ -113,7 +116,11 @@ export class CauseFinder {
     // Only Events show that a probe caused a container's exit.
     const mayBeKilled = [...getItems(pod, "spec", "initContainers"), ...getItems(pod, "spec", "containers")]
       .some((container) => container.livenessProbe || container.startupProbe);
-    return cause && !mayBeKilled ? cause : describePod(pod, await this.#listEvents(pod), now);
+    if (cause && !mayBeKilled) return cause;
+    const reported = describePod(pod, await this.#listEvents(pod), now);
+    // The probes of most containers fail at first. Once a probe has used up its time, the status alone shows a cause.
+    this.isStarting = !cause && reported !== undefined && hasRunningContainer(pod);
+    return reported;
   }
 
   async #findUnboundClaim(pod: LiveObject): Promise<string | undefined> {
@@ -170,6 +177,11 @@ function lacksPods(owner: LiveObject): boolean {
   if (owner.kind === "Job") return count("active") < (getNumber(owner, "spec", "parallelism") ?? 1);
   if (owner.kind === "StatefulSet") return count("replicas") < (getNumber(owner, "spec", "replicas") ?? 1);
   return owner.kind === "DaemonSet";
+}
+
+function hasRunningContainer(pod: LiveObject): boolean {
+  return ["initContainerStatuses", "containerStatuses"].flatMap((list) => getItems(pod, "status", list))
+    .some((status) => getField(status, "state", "running"));
 }
 
 function isOwnedBy(object: LiveObject, owner: LiveObject): boolean {

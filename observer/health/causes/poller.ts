@@ -1,4 +1,5 @@
 /** Polls for the cause of one unhealthy workload, outside of any reconcile. @module */
+import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { type Clock, type Logger, redactText, type Semaphore, sleep } from "../../../shared/base/runtime/mod.ts";
 import { type KubeClient, type RateLimiter, StatusError } from "../../../shared/kube/client/mod.ts";
 import { hasFinished } from "../hooks.ts";
@@ -33,6 +34,9 @@ export interface PollerDeps {
 export class CausePoller {
   /** The immediate search that the workload's failure started. It is undefined once that search has finished. */
   urgentSearch: Promise<void> | undefined;
+  cause: string | undefined;
+  /** Whether the cause is a probe that still has time to pass. */
+  isStarting: boolean;
   readonly #deps: PollerDeps;
   readonly #abort = new AbortController();
   readonly #finder: CauseFinder;
@@ -41,8 +45,10 @@ export class CausePoller {
   #intervalMs = MIN_INTERVAL_MS;
   #hasFailed = false;
 
-  /** @param cause The recorded cause, which stands until a search replaces it. */
-  constructor(deps: PollerDeps, workload: LiveObject, public cause: string | undefined) {
+  /** @param recorded The recorded cause, which stands until a search replaces it. */
+  constructor(deps: PollerDeps, workload: LiveObject, recorded: Pick<InventoryEntry, "cause" | "isStarting"> = {}) {
+    this.cause = recorded.cause;
+    this.isStarting = recorded.isStarting ?? false;
     this.#deps = deps;
     this.#workload = workload;
     this.#finder = new CauseFinder(deps.client, workload.metadata.namespace ?? "", this.#abort.signal);
@@ -94,6 +100,8 @@ export class CausePoller {
       const workload = this.#workload;
       const previous = hasHealthPrefix(this.cause, "UnknownCause") ? undefined : this.cause;
       this.#setCause(await this.#finder.find(workload, previous, getTargetTime()).finally(release));
+      if (this.isStarting !== this.#finder.isStarting) this.#deps.onChange();
+      this.isStarting = this.#finder.isStarting;
       if (hasFinished(workload) && !this.#finder.hasMorePages) this.stop();
     } catch (error) {
       if (error instanceof StatusError && error.code === 403) {

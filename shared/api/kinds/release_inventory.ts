@@ -98,6 +98,7 @@ const entry = z.object({
   state: z.enum(healthStates).optional().describe("Health of the object."),
   message: z.string().optional().describe("Explanation of the health state."),
   cause: z.string().optional().describe("Why the Pods of an unhealthy workload are failing. The message includes it."),
+  isStarting: z.boolean().optional().describe("Whether that cause is a probe that still has time to pass."),
   hasOutdatedPods: z.boolean().optional().describe(
     "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
   ),

@@ -176,6 +176,9 @@ const historyEntry = z.object({
   result: z.enum(["Progressing", "Passed", "Skipped", "Deployed", "Failed", "Superseded"]).describe(
     "Deployed is the success of a pin or a rollback, which does not promote the revision.",
   ),
+  stall: z.enum(["Failed", "Retrying", "FailingPods", "Overdue"]).optional().describe(
+    "Why an unfinished rollout is not getting through. Failed: the step has failed, and has not recovered yet. Retrying: spec.remediation retries a Release. Overdue: it shows no fault, but has taken over two minutes.",
+  ),
   by: z.string().optional().describe("The user who approved, pinned or unpinned."),
   reason: z.string().optional().describe("The reason that the user gave."),
   approvedAt: time().optional().describe("Time of the approval."),

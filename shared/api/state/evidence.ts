@@ -4,7 +4,7 @@ import { GROUP } from "../resources.ts";
 import type { InventoryEntry } from "../kinds/release_inventory.ts";
 import type { Release, ReleaseInventory } from "../kinds/types.ts";
 import { activeRender } from "../queries/active_render.ts";
-import { omitBuiltInRule } from "./stored_text.ts";
+import { hasHealthPrefix, omitBuiltInRule } from "./stored_text.ts";
 
 /** How long Pods must stay up after a rollout has started them, or after a fault. */
 export const POD_SETTLE_MS = 30_000;
@@ -35,6 +35,8 @@ export interface Evidence {
   podsUnknown?: string | undefined;
   /** Whether a workload has no ready Pod, although it had one before the rollout or has had one since. */
   isDown?: boolean | undefined;
+  /** Whether Pods of a workload or a hook crash, or cannot be created, scheduled, started or made ready. */
+  hasFailingPods?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /** What another rollout controller, such as Flagger, waits for on purpose, or the lost node that blocks an update. */
@@ -138,14 +140,21 @@ export function readEvidence(
     isTimed: waiting.every(({ isTimed }) => isTimed),
     ...waiting[0].pods?.lost && { isForNode: true },
   };
+  const hooks = isForeign ? [] : inventory?.hooks ?? [];
+  const hasFailingPods =
+    entries.some((one) => one.assessedRenderRef === renderRef && !isSound(one) && !one.isStarting && hasCause(one)) ||
+    hooks.some((one) =>
+      one.renderRef === renderRef && one.state === "Running" && one.assessedRun === one.run && hasCause(one)
+    );
   if (isMissing || entries.some((entry) => entry.assessedRenderRef !== renderRef)) {
     const podsUnknown = "the health loop has not assessed the Render yet";
-    return { isSound: false, hasUnhealthy, difference, controllerWait, podsUnknown };
+    return { isSound: false, hasUnhealthy, hasFailingPods, difference, controllerWait, podsUnknown };
   }
   const settling = entries.flatMap(({ pods }) => pods?.settlesAt ? Date.parse(pods.settlesAt) : []);
   return {
     isSound: entries.every(isSound),
     hasUnhealthy,
+    hasFailingPods,
     fault: find(({ pods }) => pods?.fault),
     recovery: entries.flatMap(readRecovery).sort((a, b) => b.time - a.time)[0],
     settlesAt: settling.length > 0 ? Math.max(...settling) : undefined,
@@ -166,6 +175,10 @@ export function readEvidence(
         : []
     ),
   };
+}
+
+function hasCause({ cause }: Pick<InventoryEntry, "cause">): boolean {
+  return cause !== undefined && !hasHealthPrefix(cause, "UnknownCause");
 }
 
 function isHealthy({ state }: Pick<InventoryEntry, "state">): boolean {

@@ -40,6 +40,7 @@ type Rollout = Pick<
   | "settlesAt"
   | "podsUnknown"
   | "isDown"
+  | "hasFailingPods"
   | "tolerated"
   | "controllerWait"
   | "difference"
@@ -167,6 +168,7 @@ function readRollout(state: ReleaseState, evidence: Evidence | undefined): Rollo
     settlesAt: evidence?.settlesAt,
     podsUnknown: evidence?.podsUnknown ?? (isDisputed ? "its health is being reassessed" : undefined),
     isDown: evidence?.isDown,
+    hasFailingPods: applied && !isHeldBack && evidence?.hasFailingPods,
     tolerated: evidence?.tolerated,
     controllerWait: evidence?.controllerWait,
     stall: isRetrying ? "Retrying" : isHeldBack ? "HeldBack" : undefined,

@@ -169,6 +169,7 @@ function createMember(
     settlesAt: undefined,
     podsUnknown: undefined,
     isDown: undefined,
+    hasFailingPods: undefined,
     tolerated: undefined,
     controllerWait: undefined,
     stall: undefined,

@@ -13,6 +13,7 @@ import { recordHolds } from "./holds.ts";
 import { recordMembers } from "./passes.ts";
 import { StepRecord } from "./record.ts";
 import { listRestores } from "./restores.ts";
+import { recordStall } from "./stalls.ts";
 import { planStep } from "./step.ts";
 import { noteStarvation, setStepSummary, summarizeSteps } from "./summary.ts";
 import { type Assignment, type Plan, type PlanInput, type Progress, REASONS, type StepSpec } from "./types.ts";
@@ -55,6 +56,7 @@ export function planRollout(stored: PlanInput): Plan {
     recordMembers(result, updating);
     recordHolds(result);
     setStepSummary(result, updates);
+    recordStall(result);
   }
   const { reason, message } = summarizeSteps(results, updates);
   const times = results.flatMap(({ running, waiting }) => [running?.requeueAt, waiting?.verdict.requeueAt])

@@ -239,6 +239,9 @@ export class StepRecord {
     if (!entry || (entry.result === result && !message)) return;
     if (entry.result !== result) entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
     const describesResult = entry.trigger === "Promotion" || (entry.trigger === "Pin" && entry.result === "Failed");
+    // A retry does not undo a failure, and a rollout that was only slow says nothing about its successor.
+    if (entry.result === "Failed" && result === "Progressing") entry.stall = "Failed";
+    if (result === "Superseded" && entry.stall === "Overdue") delete entry.stall;
     entry.result = result;
     if (message || describesResult) {
       entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;

@@ -40,6 +40,8 @@ export interface RolloutState {
   podsUnknown?: string | undefined;
   /** Whether a workload has no ready Pod. */
   isDown?: boolean | undefined;
+  /** Whether Pods of a workload or a hook crash, or cannot be created, scheduled, started or made ready. */
+  hasFailingPods?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /** What another rollout controller waits for on purpose, or the lost node that blocks an update. No timeout ends that. */

@@ -23,6 +23,7 @@ const ENTRY_FIELDS = [
   "state",
   "message",
   "cause",
+  "isStarting",
   "lastHealthy",
   "hasOutdatedPods",
   "isPromoting",

@@ -4,6 +4,7 @@ import { API_VERSION, CLUSTERS, type Release, RELEASE_SETS, RELEASES } from "../
 import { findRevisions, formatRollbackOrigin } from "../../../shared/api/state/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
+import { helmHook, job } from "../../support/release/hooks.ts";
 import { BROKEN, child, installRoot } from "../reporting/commit_cases.ts";
 import {
   APPROVAL,
@@ -20,6 +21,10 @@ import {
 const namespace = "default";
 const QUICK = { staging: { soak: "2s" } };
 const TYPO = { "web/app.yaml": "kind: [" };
+const PATIENT = { template: { timeout: "10m" } };
+
+/** A hook that shows no fault, and never ends. */
+const ENDLESS_HOOK = { "web/hook.yaml": job("migrate", helmHook("post-upgrade"), { suspend: true }) };
 
 function getWeb(fleet: SimulatedFleet): Promise<Release> {
   return fleet.convoy.client.get<Release>(RELEASES, { namespace, name: "web" });
@@ -286,14 +291,44 @@ for (const onFailure of ["Rollback", "Stop"]) {
 
 /** How a version ends in staging, what the refusal says, and the versions that run then. */
 const STOPS: Record<string, [Setup, (team: OnCall) => Promise<unknown>, RegExp, string]> = {
-  "outlasts the wait": [
-    { template: { timeout: "10m" } },
+  "cannot pull its image": [
+    PATIENT,
     async (team) => {
-      await team.push(version("broken"));
+      await team.fleet.output(`wait web --revision ${await team.push(version("broken"))} --timeout 10`);
+    },
+    /has failing Pods in step 1/,
+    "broken",
+  ],
+  "hangs without a fault": [
+    PATIENT,
+    async (team) => {
+      await team.push({ ...version("3"), ...ENDLESS_HOOK });
       await team.fleet.run(120);
     },
     /is still rolling out in step 1/,
-    "broken",
+    "3",
+  ],
+  "is retried after a failure": [
+    { ...PATIENT, strategy: { onFailure: "Continue" } },
+    async (team) => {
+      const { faults } = team.fleet.platform.clusters["c1"]!.sim;
+      faults.set({ refuse: [{ verb: "write", resource: "deployments", code: 500 }] });
+      await team.push({ ...version("3"), ...ENDLESS_HOOK });
+      await team.expectState(/^Failed/);
+      faults.set({});
+      await team.expectState(/^Progressing/);
+    },
+    /has failed in step 1/,
+    "3",
+  ],
+  "has retries left": [
+    { template: { remediation: { retries: 5 } } },
+    async (team) => {
+      await team.push({ ...version("3"), ...ENDLESS_HOOK });
+      await team.fleet.run(25);
+    },
+    /has failed in step 1/,
+    "3",
   ],
   "fails before the next commit": [
     {},
@@ -326,14 +361,33 @@ for (const [title, [setup, stop, cause, staging]] of Object.entries(STOPS)) {
   });
 }
 
-testIncident("a rollout that has just begun in staging does not stop a rollback of production", {
-  template: { timeout: "10m" },
-}, async (team) => {
+testIncident("a rollout without a fault in staging does not stop a rollback of production", PATIENT, async (team) => {
   await team.ship(version("2"));
-  await team.push(version("broken"));
+  await team.push({ ...version("3"), ...ENDLESS_HOOK });
   await team.fleet.run(60);
   await team.run(ROLLBACK);
-  await team.expect("broken 1");
+  await team.expect("3 1");
+});
+
+testIncident("a rollback of all steps undoes only the version whose Pods fail in staging", PATIENT, async (team) => {
+  await team.ship(version("2"));
+  await team.push(version("broken"));
+  await team.run("rollback web --wait");
+  await team.expect("2 2", 5);
+});
+
+testIncident("a failure that staging has recovered from does not stop a rollback", {
+  strategy: { onFailure: "Continue" },
+}, async (team, fleet) => {
+  await team.ship(version("2"));
+  const { faults } = fleet.platform.clusters["c1"]!.sim;
+  faults.set({ refuse: [{ verb: "write", resource: "deployments", code: 500 }] });
+  await team.push(version("3"));
+  await team.expectState(/^Failed/);
+  faults.set({});
+  await team.expectState(/^Soaking/);
+  await team.run(ROLLBACK);
+  await team.expect("3 1");
 });
 
 testIncident("a commit that a set cannot fetch costs no version", QUICK, async (team, fleet) => {

@@ -129,7 +129,7 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
     case "Failed":
     case "ClustersLost":
       // Neither a rollback nor a skip helps a revision that cannot be rendered.
-      if (findStoppedChange(set, step, now)?.step === step) return [tree];
+      if (findStoppedChange(set, step)?.step === step) return [tree];
       return status.trigger === "Pin"
         ? [tree, ...rollBack, run("unpin", flag, "let a newer revision replace the one that has failed")]
         : [tree, ...rollBack.length > 0 || status.passed ? rollBack : [skip]];

@@ -6,12 +6,6 @@ import { parseStepFailureReason } from "../stored_text.ts";
 import { listSetRevisions } from "./archived_revisions.ts";
 import { listSteps } from "./promotion.ts";
 
-/**
- * A rollout whose Pods never start fails only at its timeout, which a wait may not outlast. It counts as stalled after this
- * time, in which an ordinary one has finished.
- */
-const STALLED_MS = 120_000;
-
 /** The reasons of a Release, and those for which the set cannot build its spec. */
 const UNBUILT = [
   ...UNRENDERED,
@@ -23,14 +17,14 @@ const UNBUILT = [
 ];
 
 export interface StoppedChange {
-  cause: "Unrendered" | "Failed" | "Withdrawn" | "Stalled";
+  cause: "Unrendered" | "Failed" | "Withdrawn" | NonNullable<SetHistoryEntry["stall"]>;
   revision: string;
   /** Where it has stopped. That is an earlier step, unless the cause is `Unrendered`. */
   step: number;
 }
 
 /** Ignores a revision that only waits, and a failure in a step that a later revision has passed since. */
-export function findStoppedChange(set: ReleaseSet, step: number, now: number): StoppedChange | undefined {
+export function findStoppedChange(set: ReleaseSet, step: number): StoppedChange | undefined {
   let passedSteps = 0;
   for (const revision of listSetRevisions(set).filter(({ discarded }) => !discarded)) {
     const own = findLastEntry(set, step, revision);
@@ -38,7 +32,7 @@ export function findStoppedChange(set: ReleaseSet, step: number, now: number): S
     if (own || revision.revision === listSteps(set)[step - 1]?.revision) return undefined;
     if (revision.passedSteps < passedSteps) continue;
     passedSteps = revision.passedSteps;
-    const cause = passedSteps + 1 < step && findCause(set, revision, now);
+    const cause = passedSteps + 1 < step && findCause(set, revision);
     if (cause) return { cause, revision: revision.revision, step: passedSteps + 1 };
   }
   return undefined;
@@ -49,13 +43,10 @@ export function isUnrenderedEntry({ trigger, result, message = "" }: SetHistoryE
   return trigger === "Promotion" && result === "Failed" && UNBUILT.includes(parseStepFailureReason(message) ?? "");
 }
 
-function findCause(set: ReleaseSet, revision: SetRevisionStatus, now: number): StoppedChange["cause"] | undefined {
+function findCause(set: ReleaseSet, revision: SetRevisionStatus): StoppedChange["cause"] | undefined {
   const entry = findLastEntry(set, revision.passedSteps + 1, revision);
   if (entry?.result === "Failed") return isUnrenderedEntry(entry) ? "Unrendered" : "Failed";
-  if (revision.withdrawn) return "Withdrawn";
-  const status = listSteps(set)[revision.passedSteps];
-  const isRollingOut = entry && status?.revision === revision.revision && status.state === "Progressing";
-  return isRollingOut && now - Date.parse(entry.startedAt) >= STALLED_MS ? "Stalled" : undefined;
+  return revision.withdrawn ? "Withdrawn" : entry?.stall;
 }
 
 /** A revert repeats a revision, so earlier entries are those of another commit. */

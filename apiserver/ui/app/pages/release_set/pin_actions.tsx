@@ -37,7 +37,7 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
     const named = rollBack(set, step, rollback, now);
     // The server checks that there is something to undo only if the request names no revision. The dialog shows what a
     // step returns to, so a change that has stopped in an earlier step does not keep its user from going there.
-    const stopped = step === undefined ? undefined : findStoppedChange(set, step, now);
+    const stopped = step === undefined ? undefined : findStoppedChange(set, step);
     const action = stopped && stopped.step !== step
       ? named
       : { ...named, body: (form: Form) => ({ ...named.body!(form) as object, revision: undefined }) };

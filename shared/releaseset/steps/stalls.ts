@@ -1,0 +1,28 @@
+/** Records why a step's rollout is not getting through, so that a rollback of a later step leaves a healthy version. @module */
+import type { SetHistoryEntry } from "../../api/mod.ts";
+import { hasClusterRolledOut, participates, type StepResult } from "./context.ts";
+
+/**
+ * Only time distinguishes a hook or a custom object that hangs from one that is still working, and a wait may end long
+ * before the rollout's timeout.
+ */
+const OVERDUE_MS = 120_000;
+
+/** Call it once the step has its state. A superseded entry keeps the fault that it had last. */
+export function recordStall(result: StepResult): void {
+  const { entry } = result.context.record;
+  if (entry) entry.stall = entry.result === "Progressing" ? findStall(result, entry) : undefined;
+}
+
+function findStall({ context, clusters }: StepResult, entry: SetHistoryEntry): SetHistoryEntry["stall"] {
+  const isRollingOut = context.record.status.state === "Progressing";
+  const active = clusters.own.filter((state) => participates(context, state));
+  const hasSucceeded = !isRollingOut && active.length > 0 &&
+    active.every((state) => hasClusterRolledOut(state) && state.health === "Succeeded");
+  if (hasSucceeded) return undefined;
+  const updated = active.filter(({ current }) => current);
+  if (entry.stall === "Failed") return "Failed";
+  if (updated.some(({ stall }) => stall === "Retrying")) return "Retrying";
+  if (updated.some(({ hasFailingPods }) => hasFailingPods)) return "FailingPods";
+  return isRollingOut && context.input.now - Date.parse(entry.startedAt) >= OVERDUE_MS ? "Overdue" : undefined;
+}
