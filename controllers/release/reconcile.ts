@@ -18,6 +18,7 @@ import { retireMode } from "./modes/retire.ts";
 import { renderForApproval, retainRenders } from "./next_render.ts";
 import { handOverBeforeDeletion } from "./lifecycle/uninstall.ts";
 import { reviewPostponedDeletion } from "./prune/postponed_deletion.ts";
+import { recordChildReads } from "./records/child_reads.ts";
 import { CommitRecorder } from "./records/recorder.ts";
 import { computeStatus } from "./status/compute.ts";
 import { clearFailedWrite, reportFailedWrite } from "./status/failed_write.ts";
@@ -88,12 +89,14 @@ export class ReleaseReconciler {
     await finishCatchUp({ ...ctx, status }, outcome);
     this.#failures.forget(key);
     await clearFailedWrite(ctx);
+    const childReadsDelay = await recordChildReads(ctx);
     const untilFreezeEnd = status.freeze && Date.parse(status.freeze.expiresAt) - ctx.wallTime;
     return earliestRequeue(
       computed.requeueAfter,
       requeueAfter,
       writeDelay,
       parentPoll,
+      childReadsDelay,
       deletionPoll,
       entryValuesRetry,
       msUntilExpiry(ctx.release, ctx.wallTime),

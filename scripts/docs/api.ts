@@ -12,7 +12,7 @@ const RELEASE_TEMPLATE = "spec.template.spec";
 /** The status fields in which the controllers keep their own records, by kind. */
 const INTERNAL_FIELDS: Record<string, string[]> = {
   Release:
-    `otherPaths attemptedGenerators failedRevisions commitLog changeLog handledChanges clusterIdentity appliedOverrides
+    `otherPaths childReads attemptedGenerators failedRevisions commitLog changeLog handledChanges clusterIdentity appliedOverrides
     admittedGeneration appliedSettings applyingGeneration interruptedBy deferredPrune degradedBeforeRollout corrections expired
     takeoverBase sourceRender overlayIgnoredGeneration`.split(/\s+/),
   ReleaseSet: `restoreRevision inputs reads pinnedArtifacts commitLog finishedSequence itemsRevision stepLayout expired

@@ -58,7 +58,7 @@ export { describeSetHold } from "./results/set_record.ts";
 export { readSetResult } from "./results/set_result.ts";
 export { findLastAge, findRolledOutRange, trimAttempts } from "./attempts.ts";
 export { type ChangedObject } from "./parent_changes.ts";
-export { Changes, listNamedPaths, usesObject } from "./changed.ts";
+export { Changes, listNamedPaths, toFixedPath, usesObject } from "./changed.ts";
 export { readCommit } from "./commit.ts";
 export { readRollout } from "./results/release_result.ts";
 export { type Problem, readSignals, type Staleness } from "./verdicts/signals.ts";

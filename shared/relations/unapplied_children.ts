@@ -5,15 +5,14 @@ import { isCurrent } from "../api/state/mod.ts";
 import { canonicalJson, cloneJson, equalJson, type JsonValue } from "../base/json/mod.ts";
 import { resolveObjectNamespace } from "../cluster/apply/mod.ts";
 import { loadStoredObjects } from "../hub/mod.ts";
-import { containsPath } from "../hub/unaffected/mod.ts";
 import { ignoreForbidden, keyOf } from "../kube/client/mod.ts";
 import { mergePatch } from "../kube/patch/mod.ts";
 import { entryId } from "../status/inventory/mod.ts";
-import { hasItemsInBranch, judgesCommits } from "./branch_inputs.ts";
+import { hasItemsInBranch } from "./branch_inputs.ts";
 import { toFixedPath } from "./changed.ts";
 import { hasIgnoredHealth } from "./family.ts";
 import type { CommitScope } from "./scope.ts";
-import { type Application, findApplication, isChildId, isSet } from "./view.ts";
+import { type Application, findApplication, isChildId } from "./view.ts";
 import { describeBlock, describeWait } from "./results/parent_result.ts";
 import type { CommitResult } from "./results/states.ts";
 
@@ -25,16 +24,13 @@ interface Reads {
   selection: string;
 }
 
-const unreadPaths = new WeakMap<CommitScope, string | undefined>();
-
 /**
  * Returns the parent's result if a commit up to this one adds a child, or moves it to other files, and the parent has yet
- * to apply that. The manifest does not name everything that the child reads, such as a Kustomize base or the files of its
- * own children. A file that no existing application reads therefore counts as one of the child's.
+ * to apply that. `status.childReads` has the files that such a child will read. Until that covers the commit, it waits.
  */
 export async function findUnappliedChild(scope: CommitScope, parent: Release): Promise<CommitResult | undefined> {
   const { view, age } = scope;
-  const { next, history, renderRef: applied, source, unapplied } = parent.status ?? {};
+  const { next, history, renderRef: applied, source, unapplied, childReads } = parent.status ?? {};
   const last = history?.at(-1);
   const renderRef = (next ?? last)?.renderRef;
   if (age === undefined || !renderRef || (renderRef === applied && last?.result !== "Progressing")) return undefined;
@@ -43,6 +39,9 @@ export async function findUnappliedChild(scope: CommitScope, parent: Release): P
   const changes = scope.changes!;
   const open = changes.branch.listSince(since?.revision, age).filter((one) => changes.concerns(parent, one));
   const objects = open.length > 0 ? await ignoreForbidden(loadStoredObjects(renderRef, parent, view.client)) : [];
+  const recorded = childReads?.renderRef === renderRef && scope.isIn(childReads.revision)
+    ? new Map(childReads.children.map(({ object, paths }) => [object, paths]))
+    : undefined;
   for (const object of objects?.filter(({ apiVersion }) => apiVersion.startsWith(`${GROUP}/`)) ?? []) {
     const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
     const key = { group: GROUP, kind: object.kind, namespace, name: object.metadata.name };
@@ -53,31 +52,21 @@ export async function findUnappliedChild(scope: CommitScope, parent: Release): P
     if (!isChildId(id) || !open.some(mayChange)) continue;
     const child = findApplication(view, key);
     const [future, current] = [describeReads(scope, manifest), child && describeReads(scope, child)];
-    const isInEffect = child && isCurrent(child.status, child) && equalJson(future, current);
-    const findNamed = (reads: Reads | undefined): string | undefined =>
-      changes.branch.listChanged(age, reads?.paths ?? [])[0];
-    const path = (findNamed(current) ? undefined : findNamed(future)) ??
-      (future && !isInEffect ? unreadPaths.getOrInsertComputed(scope, findUnreadPath) : undefined);
+    if (!future || (child && isCurrent(child.status, child) && equalJson(future, current))) continue;
+    const title = `${key.kind} ${namespace}/${key.name}`;
+    if (!recorded) {
+      const message = `${title} may read the commit's files, but its manifest is not in effect yet`;
+      return { state: "Waiting", message };
+    }
+    const [path] = changes.branch.listChanged(age, recorded.get(id) ?? []);
     if (!path) continue;
     const result = unapplied?.some((one) => one.object === id) ? describeBlock(parent) : describeWait(parent);
-    const title = `${key.kind} ${namespace}/${key.name}`;
     return {
       ...result,
-      message: `${title} may read ${path}, but its manifest is not in effect yet. ${result.message}`,
+      message: `${title} will read ${path}, but its manifest is not in effect yet. ${result.message}`,
     };
   }
   return undefined;
-}
-
-/** Returns a path of the commit that no existing application is known to read. */
-function findUnreadPath(scope: CommitScope): string | undefined {
-  const { view, changes, age } = scope;
-  const paths = [...[...view.releases.list()].filter(judgesCommits), ...view.sets.list()]
-    .filter((one) => scope.concerns(one))
-    .flatMap((one) => [...changes!.listPaths(one), ...isSet(one) ? listItemPaths(scope, one) : []]);
-  // The whole repository also stands for reads that are unknown.
-  const known = [...new Set(paths)].filter((path) => path !== ".");
-  return changes!.branch.listChanged(age!, ["."]).find((changed) => !known.some((path) => containsPath(path, changed)));
 }
 
 /** Returns undefined if the manifest reads no files of the branch, whether directly or through children. */
@@ -95,7 +84,9 @@ function describeReads(scope: CommitScope, manifest: Application): Reads | undef
     const paths = [...named, ...items];
     if (paths.length === 0 && !releases.some((one) => one.spec.hub || lacksRepository(scope, one))) return undefined;
     const { clusters, items: { list, git } = {}, where } = set?.spec ?? {};
-    const settings = releases.map(({ spec }) => [spec.source.git?.path ?? ".", spec.render.kustomize?.components]);
+    const settings = releases.map((
+      { spec },
+    ) => [spec.source.git?.path ?? ".", spec.render.kustomize?.components, spec.render.jsonnet?.libraries]);
     const members = [clusters?.names, clusters?.selector, list?.map(({ name }) => name), git?.exclude, where];
     return { paths, selection: canonicalJson([settings, members]) };
   } catch (error) {

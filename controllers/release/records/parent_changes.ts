@@ -33,7 +33,7 @@ import {
 } from "../status/manifest_differences.ts";
 
 /** The time in which a rollout and its children have the render engine to themselves. */
-const HEAD_START_MS = 5_000;
+export const HEAD_START_MS = 5_000;
 /** These limit the size of the status. */
 const MAX_OBJECTS = 500;
 const MAX_LENGTH = 131_072;

@@ -154,6 +154,16 @@ export const releaseStatus = z.object({
   otherPaths: atomicList(z.string()).optional().describe(
     "What the newest commit's render reads outside the Release's directory and source.reads.",
   ),
+  childReads: z.object({
+    renderRef: z.string().describe("The Render that has the manifests."),
+    revision: z.string().describe("The revision at which the files were read."),
+    children: atomicList(z.object({
+      object: z.string().describe("The child, as group|kind|namespace|name."),
+      paths: atomicList(z.string()).describe("The files and directories that it and its own children will read."),
+    })).describe("The children that are new, or that move to other files."),
+  }).optional().describe(
+    "For a parent, what its children will read in its branch once it has applied their manifests.",
+  ),
   renderRef: z.string().optional().describe("Name of the Render that is applied."),
   versions: z.object({
     running: version.optional().describe(

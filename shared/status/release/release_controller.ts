@@ -70,6 +70,7 @@ const OWNED_FIELDS = [
   "unconfirmedSets",
   "unapplied",
   "otherPaths",
+  "childReads",
   "freeze",
   "pin",
   "expired",

@@ -286,15 +286,17 @@ for (const [title, [files, change, versions = "2 -"]] of Object.entries(INDIRECT
     }, async (shop, fleet) => {
       if (isPaused) await shop.run("pause root");
       await shop.push(isPaused ? change : { ...SLOW_WAVE, ...withWave(change) });
-      const [alone, mixed] = await shop.push(editBase("1.5"), { ...editBase("2"), ...data("db", "2") });
+      const both = { ...editBase("2"), ...data("db", "2") };
+      const [alone, mixed, readme] = await shop.push(editBase("1.5"), both, notes("1"));
       for (const commit of [alone, mixed]) {
         assert.match(
           await fleet.output(`wait root --revision ${commit} --timeout 10`),
-          isPaused ? /^error: .*unpause root/m : /^error: .*may read base\/map.yaml/m,
+          isPaused ? /^error: .*unpause root/m : /^error: .*will read base\/map.yaml/m,
         );
         assert.match(await listStates(fleet, commit), /root Waiting/);
         await shop.expectStatus(commit, "pending");
       }
+      await shop.run(`wait root --revision ${readme} --timeout 10`);
       assert.equal(await fleet.read("new"), "- -");
 
       if (isPaused) await shop.run("unpause root");
@@ -303,6 +305,43 @@ for (const [title, [files, change, versions = "2 -"]] of Object.entries(INDIRECT
       await shop.expectStatus(mixed, "success");
     });
   }
+}
+
+/** The first files, and a commit after which another child is going to read `base`. */
+const SHARED: Record<string, [files: Files, change: Files]> = {
+  "a new Release": [{}, child("new", IN_NEW)],
+  "a new set's item": [{}, ITEMS],
+  "the child of a new parent that is a chart": [{
+    "team/Chart.yaml": "{apiVersion: v2, name: team, version: 1.0.0}",
+    "team/templates/new.yaml": child("new", inGit("apps/{{ .Values.name }}"))["hub/new.yaml"],
+  }, child("team", { hub: {}, render: { targetNamespace: "default", helm: { values: { name: "new" } } } })],
+  "a new Release with a missing file": [
+    { "apps/new/kustomization.yaml": "resources: [../../base, missing.yaml]" },
+    child("new", IN_NEW),
+  ],
+};
+
+for (const [title, [files, change]] of Object.entries(SHARED)) {
+  testShop(`a paused root holds a shared base, but no README, for ${title}`, {
+    ...BASE,
+    ...child("web"),
+    "web/kustomization.yaml": "{resources: [../base], namePrefix: web-}",
+    ...files,
+  }, async (shop, fleet) => {
+    await shop.run("pause root");
+    await shop.push(change);
+    const [shared, readme] = await shop.push(editBase("2"), notes("1"));
+    await fleet.expect({ "web-new": "2 -", new: "- -" });
+    assert.match(await fleet.output(`wait root --revision ${shared} --timeout 10`), /^error: .*unpause root/m);
+    assert.equal(await listStates(fleet, shared), "root Waiting, web Deployed");
+    await shop.expectStatus(shared, "pending");
+    await shop.run(`wait root --revision ${readme} --timeout 10`);
+    await shop.expectStatus(readme, "success");
+
+    await shop.push({ "apps/new/kustomization.yaml": "resources: [../../base, ../../more]", ...folder("more", "1") });
+    const [later] = await shop.push(folder("more", "2"));
+    assert.equal(await listStates(fleet, later), "root Waiting");
+  });
 }
 
 const TAGGED = manifest("ReleaseSet", "tagged", {

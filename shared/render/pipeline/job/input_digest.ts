@@ -41,6 +41,8 @@ interface Recording {
   reads: string;
   /** The files and directories that `digest` depends on. */
   paths: readonly string[];
+  /** The paths of the reads that were made, even if further ones are unknown. */
+  reached: readonly string[];
 }
 
 /** No path is taken from decrypted content, so the inputs can be found without keys. */
@@ -160,7 +162,7 @@ async function record(
       throw error;
     }
   });
-  const recording = { ...result, reads: result.digest };
+  const recording = { ...result, reads: result.digest, reached: result.paths };
   return result.value === "Unknown" ? { ...recording, digest: artifact.digest, paths: [""] } : recording;
 }
 

@@ -1,0 +1,189 @@
+/** Finds the files of a parent's branch that a child's manifest leads to, without applying it. @module */
+import { posix } from "node:path";
+import {
+  followsSameRef,
+  getValuesUse,
+  type GitRepository,
+  gitRepositorySpec,
+  GROUP,
+  type Release,
+  type ReleaseSet,
+  releaseSetSpec,
+  releaseSpec,
+  sourceObjectKey,
+} from "../../../shared/api/mod.ts";
+import { unlessRejected } from "../../../shared/base/errors/mod.ts";
+import { canonicalJson, equalJson, isObject } from "../../../shared/base/json/mod.ts";
+import { getField, getString } from "../../../shared/base/json_fields/mod.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isChildId, listNamedPaths, toFixedPath } from "../../../shared/relations/mod.ts";
+import { Blocked, getTarget } from "../../../shared/release/common/mod.ts";
+import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
+import { loadSource } from "../../../shared/release/render/render_release.ts";
+import { HubChanges, type HubView, resolveSet, viewHub } from "../../../shared/releaseset/resolve/mod.ts";
+import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
+import { recordSourceReads, recordValuesReads, selectFileSettings } from "../../../shared/render/pipeline/mod.ts";
+import { parseEntryId } from "../../../shared/status/inventory/mod.ts";
+import type { ReconcileContext } from "../context.ts";
+import { indexManifests, type Manifests } from "../status/manifest_differences.ts";
+
+/** Limits the nested parents that are rendered below one child. */
+const MAX_DEPTH = 5;
+
+/** The Releases that a manifest stands for, by the settings that select their files, and the other paths that it reads. */
+interface Expansion {
+  releases: Map<string, Release>;
+  paths: string[];
+}
+
+/** An instance serves one Render at one commit. The API server has not validated the manifests. */
+export class ReadPredictor {
+  readonly #hub = new HubChanges();
+  readonly #view: HubView;
+  /** The nested parents that were rendered for the current child. */
+  readonly #parents = new Set<string>();
+
+  /** @param use the parent's input that reads `repository` */
+  constructor(
+    private readonly ctx: ReconcileContext,
+    private readonly use: Release,
+    private readonly repository: GitRepository,
+    manifests: Manifests,
+  ) {
+    this.#addObjects(manifests);
+    const repositories = { get: (key: string): GitRepository | undefined => this.#findRepository(key) };
+    this.#view = this.#hub.applyToView(viewHub({ ...ctx, repositories }));
+  }
+
+  /**
+   * Returns what the manifest's Releases read, except for those that read the same files with each previous manifest.
+   * @throws ArtifactError
+   */
+  async listNewReads(id: string, manifest: Unstructured, previous: (Unstructured | undefined)[]): Promise<string[]> {
+    if (previous.every((one) => one && equalJson(one, manifest))) return [];
+    const known = await Promise.all(previous.map((one) => one && this.#expand(id, one)));
+    const { releases, paths } = await this.#expand(id, manifest);
+    const found = paths.filter((path) => !known.every((one) => one?.paths.includes(path)));
+    this.#parents.clear();
+    for (const [key, release] of releases) {
+      if (!known.every((one) => one?.releases.has(key))) found.push(...await this.#listReads(release, 0));
+    }
+    return found;
+  }
+
+  #addObjects(manifests: Manifests): void {
+    for (const [id, object] of manifests) {
+      const { group, kind, namespace, name } = parseEntryId(id);
+      if (group !== GROUP && group !== "") continue;
+      const after = { spec: {}, ...object, metadata: { ...object.metadata, namespace } };
+      this.#hub.add({ kind, key: `${namespace}/${name}`, before: undefined, after });
+    }
+  }
+
+  /** Returns a repository with the files of this one, or undefined if it follows another branch. A missing one counts as this one. */
+  #findRepository(key: string): GitRepository | undefined {
+    const { repository } = this;
+    const live = this.ctx.repositories.get(key);
+    const spec = gitRepositorySpec.safeParse(this.#hub.get("GitRepository", key)?.after?.["spec"]).data;
+    const found = live ?? (spec && { spec });
+    if (found && !followsSameRef(found, repository)) return undefined;
+    const isPartial = Boolean(repository.spec.include || repository.spec.exclude);
+    const isNeighbor = live?.metadata.namespace === repository.metadata.namespace;
+    return isPartial && isNeighbor && live?.status?.artifact ? live : repository;
+  }
+
+  async #expand(id: string, { spec, metadata: own }: Unstructured): Promise<Expansion> {
+    const { kind, namespace } = parseEntryId(id);
+    const metadata = { ...own, namespace };
+    const { specs, paths } = kind === "Release"
+      ? { specs: [spec], paths: [] }
+      : await this.#resolve({ metadata, spec } as ReleaseSet);
+    const releases = new Map<string, Release>();
+    for (const one of specs.filter(isObject)) {
+      if (one.observeOnly || one.desiredState === "Retired") continue;
+      const source = releaseSpec.shape.source.safeParse(one.source).data;
+      const render = releaseSpec.shape.render.safeParse(one.render).data ?? { type: "Auto" };
+      if (!source) continue;
+      const settings = one.hub ? render : [selectFileSettings(render), render.helm?.valuesRepository];
+      const cluster = isObject(one.cluster) ? one.cluster : {};
+      const release = { metadata, spec: { cluster, source, render, hub: one.hub } } as Release;
+      releases.set(canonicalJson([source.namespace, source.git, settings]), release);
+    }
+    return { releases, paths };
+  }
+
+  /** Returns the specs of a set's Releases and the files of its items. If those are unknown, what it names stands in. */
+  async #resolve({ metadata, spec: written }: ReleaseSet): Promise<{ specs: unknown[]; paths: string[] }> {
+    const template = getField(written, "template", "spec");
+    if (getField(template, "observeOnly") || getField(written, "items", "pullRequests")) {
+      return { specs: [], paths: [] };
+    }
+    const spec = releaseSetSpec.safeParse(written).data;
+    // A Cluster, Grant or ConfigMap of the Render can be malformed too.
+    const result = spec &&
+      await unlessRejected(
+        TypeError,
+        resolveSet(this.#view, { metadata, spec } as ReleaseSet, { signal: this.ctx.signal }),
+      );
+    const { desired = "", listing } = result && "desired" in result ? result : {};
+    const contents = typeof desired === "string" ? [undefined] : desired.map(({ content }) => content);
+    const specs = contents.flatMap((content) => content && "spec" in content ? [content.spec] : []);
+    const files = listing?.items?.flatMap(({ value, from }) => spec!.items!.git && value["file"] ? from : []) ?? [];
+    if (specs.length === contents.length) return { specs, paths: files };
+    const { directories = [], files: patterns = [] } = spec?.items?.git ?? {};
+    const items = [...directories, ...patterns].map(toFixedPath);
+    const path = toFixedPath(getString(template, "source", "git", "path") ?? ".");
+    // The path of an item has no fixed part, and the patterns say more.
+    const isNamed = getField(template, "source", "git") !== undefined && (path !== "." || items.length === 0);
+    return { specs: [...specs, template], paths: [...items, ...isNamed ? [path] : []] };
+  }
+
+  async #listReads(release: Release, depth: number): Promise<string[]> {
+    const { artifacts, release: { metadata: { namespace: tenant } } } = this.ctx;
+    const { source: { git }, render, hub } = release.spec;
+    const [own, values] = [git && release, getValuesUse(release)]
+      .map((use) => use && this.#findRepository(sourceObjectKey(use))?.status?.artifact);
+    const paths = values ? [...(await recordValuesReads(artifacts, values, render.helm, tenant)).reached] : [];
+    if (!git || !own || git.path.includes("${{")) return paths;
+    // Only the builds of a conversion show which files it reads.
+    if (render.convert) return ["."];
+    const { reached } = await recordSourceReads(artifacts, own, git.path, render, tenant);
+    paths.push(...listNamedPaths(release.spec), ...reached.map((path) => posix.join(".", path)));
+    const key = canonicalJson([git.path, render]);
+    if (!hub || depth >= MAX_DEPTH || this.#parents.has(key)) return paths;
+    this.#parents.add(key);
+    const manifests = indexManifests(release, await this.#render(release, own), new Set());
+    this.#addObjects(manifests);
+    for (const [id, manifest] of manifests.entries().filter(([id]) => isChildId(id))) {
+      const expansion = await this.#expand(id, manifest);
+      paths.push(...expansion.paths);
+      for (const child of expansion.releases.values()) paths.push(...await this.#listReads(child, depth + 1));
+    }
+    return paths;
+  }
+
+  /**
+   * Renders a nested parent in the namespace and with the access of this one, because nothing has admitted its own.
+   * Returns no objects if that fails.
+   */
+  async #render({ metadata: { name }, spec: child }: Release, artifact: ArtifactRef): Promise<readonly Unstructured[]> {
+    const { ctx, use: { metadata, spec: { source } } } = this;
+    const { path } = child.source.git!;
+    const spec = { ...ctx.release.spec, source: { ...source, git: { ...source.git!, path } }, render: child.render };
+    // The renderer caches one result for each UID.
+    const uid = `${metadata.uid} ${sha256(canonicalJson([name, spec]))}`;
+    const release = { ...ctx.release, metadata: { namespace: metadata.namespace!, name, uid }, spec, status: {} };
+    const target = (): ReturnType<typeof getTarget> => getTarget(ctx);
+    const render = async (): Promise<readonly Unstructured[]> => {
+      const values = getValuesUse(release) && { values: artifact };
+      const loaded = await loadSource({ ...ctx, release }, { artifact, path, ...values });
+      // Unlike the renderer's loader, this one starts no watches.
+      const inputs = await new RenderInputLoader(ctx.client, ctx.clock).read(release, target, {});
+      if (loaded instanceof Blocked || inputs instanceof Blocked) return [];
+      const rendered = await ctx.renderer.render(release, loaded, { inputs, target, signal: ctx.signal });
+      return rendered instanceof Blocked ? [] : rendered.objects;
+    };
+    return await render().catch(() => (ctx.signal.throwIfAborted(), []));
+  }
+}
