@@ -47,9 +47,14 @@ export async function readKustomization({ checkout, path, ignore }: Folder): Pro
 /**
  * Returns the objects before variables are substituted. Each has the file that defines it.
  * @param spec the spec of the Kustomization
+ * @param isFollowed whether folded scalars change as in Flux. An import keeps them, and notes that
  * @throws RenderError, ConversionError
  */
-export async function buildLikeFlux(folder: Folder, spec: Fields = new Fields({})): Promise<BuiltFolder> {
+export async function buildLikeFlux(
+  folder: Folder,
+  spec: Fields = new Fields({}),
+  isFollowed = false,
+): Promise<BuiltFolder> {
   const { checkout, path, ignore } = folder;
   const files = withoutIgnored(checkout, ignore);
   const edits = readEdits(spec);
@@ -60,9 +65,13 @@ export async function buildLikeFlux(folder: Folder, spec: Fields = new Fields({}
   const buildMetadata = [...new Set([...[edited.buildMetadata ?? []].flat(), "originAnnotations"])];
   const name = findKustomization(files, path)?.path ?? posix.join(path, KUSTOMIZATION_NAMES[0]!);
   const replaced = new Map([[name, stringifyJson({ ...edited, buildMetadata })]]);
-  const built = await checkout.build(path, { type: "Kustomize" }, {}, { replaced, ignore });
-  const objects = located.get(built.objects) ??
-    await noteFoldedText({ ...built, objects: built.objects.map((one) => withOrigin(one, checkout, path)) }, checkout);
+  const context = isFollowed ? { convertedKind: "Kustomization" } : {};
+  const built = await checkout.build(path, { type: "Kustomize" }, context, { replaced, ignore });
+  let objects = located.get(built.objects);
+  if (!objects) {
+    objects = built.objects.map((one) => withOrigin(one, checkout, path));
+    if (!isFollowed) objects = await noteFoldedText({ ...built, objects }, checkout);
+  }
   located.set(built.objects, objects);
   return { ...built, objects };
 }

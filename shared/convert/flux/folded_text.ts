@@ -10,7 +10,7 @@ const MAX_LINES = 100;
 
 /**
  * Adds a note to each object with a folded text (`>`) in which an indented line follows another. When Kustomize writes
- * such a text as YAML, it doubles that line break. Convoy's Kustomize returns JSON, which keeps the text as it is.
+ * such a text as YAML, it doubles that line break. An imported Release keeps the text as it is.
  */
 export async function noteFoldedText(
   { objects, files = new Set() }: BuiltFolder,

@@ -139,7 +139,7 @@ export class Walker {
     const { checkout, path, ignore } = folder;
     if (!checkout.isFolder(path)) node.spec.fail("path", `the folder ${checkout.describe(path)} does not exist`);
     if (countAncestors(node) > MAX_DEPTH) throw new ConversionError(`it is nested more than ${MAX_DEPTH} levels deep`);
-    const built = await buildLikeFlux(folder, node.spec);
+    const built = await buildLikeFlux(folder, node.spec, node.cluster.isFollowed);
     if (built.objects.length === 0 && withoutIgnored(checkout, ignore).listFiles(path).length === 0) {
       node.spec.fail("path", `the source ignores all files of ${checkout.describe(path)}, so Flux does not find it`);
     }

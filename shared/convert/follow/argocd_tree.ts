@@ -169,7 +169,9 @@ class TreeWalker {
     entry.holders.clear();
     const sources = this.#listOwnSources(entry);
     for (const { suffix, path, render } of sources) {
-      const built = await this.following.checkout.build(path, render, {}, { mentions: MENTIONS_ARGO })
+      const built = await this.following.checkout.build(path, render, { convertedKind: "Application" }, {
+        mentions: MENTIONS_ARGO,
+      })
         .catch((error) => this.#ignoreLeafError(entry, path, error));
       const objects = built.objects.map((input) => withNamespace(input, entry.object));
       entry.installsTool ||= await this.#installsTool(path, built);

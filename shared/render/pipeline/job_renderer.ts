@@ -9,6 +9,7 @@ import { describeProblem } from "./common/error.ts";
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import { parseHelmManifests } from "./helm/application.ts";
 import { keepFinalNewlines } from "./final_newlines.ts";
+import { keepDeployedFolds } from "./reprint_objects.ts";
 import type { EarlierObject } from "./helm/keep_generated.ts";
 import type { KeptValues } from "./helm/preserve_values.ts";
 import type { GeneratedSecret } from "./secrets/generated_secrets.ts";
@@ -207,7 +208,8 @@ export class JobRenderer {
     const kept = await keepLookupChecksums(job, complete, { stored: base, isByHelm: Boolean(record), engines, reader });
     const isByFlux = this.context.release.spec.convertedFrom?.kind === "HelmRelease";
     const written = record ? parseHelmManifests(record.manifest) : isByFlux ? base : undefined;
-    return await this.#addDigests(written ? keepFinalNewlines(kept, written) : kept);
+    if (!written) return await this.#addDigests(kept);
+    return await this.#addDigests(keepFinalNewlines(isByFlux ? keepDeployedFolds(kept, written) : kept, written));
   }
 
   async #addDigests(rendered: RenderedRelease): Promise<RenderedRelease> {

@@ -35,6 +35,7 @@ import type { ChartJob, RenderJob } from "./job/job.ts";
 import { shortenJsonnetError } from "./jsonnet/jsonnet.ts";
 import { createCounterpartFinder, type EarlierObject, type GeneratedKey, type Sample } from "./helm/keep_generated.ts";
 import { type KeptValues, preserveValues } from "./helm/preserve_values.ts";
+import { reprintObjects } from "./reprint_objects.ts";
 import { findMisplacedObjects, isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
 import { findUnmatchedPatches } from "./job/unmatched_patches.ts";
 import { finishObjects, type RenderResult } from "./manifests/manifests.ts";
@@ -90,7 +91,7 @@ export async function renderObjects(job: RenderJob, tools: RenderTools): Promise
     const { objects: allObjects, hooks: allHooks, notes: found, ...rest } = await renderFiles(job, tools);
     const { variables, settings } = job;
     const isKept = ({ object }: LocatedObject): boolean => !isExcluded(settings, object);
-    const objects = allObjects.filter(isKept);
+    const objects = reprintObjects(job, allObjects.filter(isKept), rest.outputs);
     const hooks = allHooks.filter(isKept);
     if (settings.argocd) found.push(...findArgoDifferences([...objects, ...hooks].map(({ object }) => object)));
     const overlay = job.type === "Kustomize" || job.postRender ? settings.kustomize : undefined;

@@ -167,3 +167,37 @@ Deno.test(
     assert.deepEqual(await renderWithConvoy(engines, chart, {}, { namespace: "team" }).then((o) => o.length), 1);
   }),
 );
+
+Deno.test(
+  "folded scalars change as under kustomize build, but only in a converted application",
+  withEngines(async (engines, _t, folder) => {
+    const lines = ["a", "b c", "  d", "\te", "", "f ", "é", "🙂"];
+    const texts = [">", ">-", ">+"].flatMap((style) =>
+      lines.flatMap((a) => lines.flatMap((b) => lines.map((c) => [a, b, c])))
+        // go-yaml cannot parse its own output if a text starts with a tab.
+        .filter((text) => !text.find(Boolean)?.startsWith("\t"))
+        .flatMap((text) => [text, ["  first", ...text]])
+        .map((text) => `${style}2\n${text.map((line) => line && `    ${line}`).join("\n")}\n`)
+    );
+    const configMap = (name: string, values: string[]): string =>
+      `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata:\n` +
+      values.map((text, i) => `  k${i}: ${text}`).join("");
+    const folded = (word: string): string[] => [`>-\n    ${word}(\n      x)\n`];
+    const patches = [
+      { target: { name: "json" }, patch: "- {op: add, path: /data/added, value: x}" },
+      { patch: configMap("merged", folded("merged")) },
+    ];
+    const files = {
+      "json.yaml": configMap("json", folded("json")),
+      "merged.yaml": configMap("merged", []),
+      "own.yaml": configMap("own", folded("own")),
+      "kustomization.yaml": stringifyJson({ resources: ["all.yaml", "json.yaml", "merged.yaml", "own.yaml"], patches }),
+      // Each text is unique, because Convoy recognizes a scalar by its text.
+      "all.yaml": configMap("all", texts.map((text, i) => text.replace(/[a-f]/, `$&${i}`))),
+    };
+    for (const [path, text] of Object.entries(files)) await writeFile(join(folder, path), text);
+    const converted = await renderWithConvoy(engines, folder, {}, { convertedKind: "Application" });
+    assert.deepEqual(byIdentity(converted), byIdentity(parseObjects(await run("kustomize", ["build", folder]))));
+    assert.deepEqual((await renderWithConvoy(engines, folder, {})).at(-1)!.data, { k0: "own(\n  x)" });
+  }),
+);

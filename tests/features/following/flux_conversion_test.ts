@@ -1,5 +1,6 @@
 /** What a root makes of a Flux repository, without a running Convoy. */
 import assert from "node:assert/strict";
+import { parseYaml, toYaml } from "../../../shared/base/yaml/mod.ts";
 import { type Commit, follow } from "../../support/following/conversion.ts";
 import { FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
 import type { Files } from "../../support/following/root.ts";
@@ -179,15 +180,13 @@ Deno.test("a Kustomization that was suspended from the start says that Flux may 
   assertRemarks(commit, /^pay\.default: Kustomization flux-system\/pay was already suspended/);
 });
 
-Deno.test("a folded text that Flux changes is named", async () => {
-  const manifest = (name: string, text: string): string =>
-    `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata:\n  a: ${text}\n  b: c`;
+Deno.test("a folded text in the values has the blank line that Flux adds", async () => {
+  const chart = toYaml(parseYaml(fluxChart("sum", "TEXT")).value);
   const commit = await followFlux({
-    "cart/a.yaml": manifest("indented", ">-\n    sum(\n      up\n    )"),
-    "cart/b.yaml": manifest("flat", ">-\n    one\n    two"),
-    "cart/c.yaml": manifest("literal", "|\n    nested: >\n      one\n        two"),
+    "clusters/prod/sum.yaml": chart.replace("TEXT", ">-\n      sum(\n        up\n      )"),
   })();
-  assertRemarks(commit, /^cart: Flux adds a blank line .* in ConfigMap indented/);
+  assert.ok(Object.values(readTags(commit)).includes("sum(\n\n  up\n)"));
+  assertRemarks(commit);
 });
 
 Deno.test("a source's failure appears in the Releases that use it", async () => {

@@ -316,3 +316,15 @@ testChart("an install's checksum and a final line break are kept as Helm wrote t
   await tool.fleet.run(10);
   await tool.until(RELEASE, "InSync", /^Drifted: 1 of 3 .*ConfigMap/);
 });
+
+const FOLDED =
+  "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: cart}\ndata:\n  rule: >-\n    any(\n      {{ .Values.tag }})";
+
+testChart("a folded text has the blank lines that either version of Helm adds", FOLDED, async (tool, helm) => {
+  await helm.upgrade("1", (manifest) => manifest.replace("any(", "any(\n\n"));
+  await tool.expectMatch(RELEASE);
+  await helm.upgrade("1", (manifest) => manifest.replace("any(", "any(\n"));
+  await tool.expectTakeover(RELEASE, [[CONFIG_MAPS, "cart"]]);
+  await push(tool, "2");
+  await tool.fleet.until(async () => getString(await tool.get(CONFIG_MAPS, "cart"), "data", "rule"), /^any\(\n{3} +2/);
+});

@@ -97,6 +97,27 @@ testDeployed(
   },
 );
 
+const folded = (name: string): string =>
+  `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}, namespace: default}\ndata:\n  rule: >-\n    any(\n      \${WHO})\n`;
+
+testDeployed(
+  "a folded text has the blank line that Kustomize adds",
+  withFiles({
+    ...declare("plain", { postBuild: { substitute: { WHO: "bot" } } }),
+    ...declare("built", {}),
+    "plain/a.yaml": folded("plain"),
+    "built/a.yaml": folded("built"),
+    "built/kustomization.yaml": "resources: [a.yaml]",
+  }),
+  async (tool) => {
+    for (const [name, who] of [["plain", "bot"], ["built", "${WHO}"]] as const) {
+      const data = { rule: `any(\n\n  ${who})` };
+      await tool.deploy(FLUX, CONFIG_MAPS, { ...parseYaml(folded(name)).value as object, data });
+      await tool.expectTakeover(`${name}.c1`, [[CONFIG_MAPS, name]]);
+    }
+  },
+);
+
 const OPERATOR_MARKERS = {
   "kustomize.toolkit.fluxcd.io/ssa": "Ignore",
   "kustomize.toolkit.fluxcd.io/prune": "Disabled",

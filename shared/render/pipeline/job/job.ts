@@ -15,6 +15,7 @@ import { Decryptor } from "../secrets/decryption.ts";
 import type { EngineFile, HelmJob, KustomizeJob } from "../engine/contract.ts";
 import { createFileError, redactProblem, RenderError, type RenderProblem } from "../common/error.ts";
 import { findIgnoredSettings } from "./ignored_settings.ts";
+import { mayHaveFolded } from "../kustomize/folded_scalars.ts";
 import { ignoresOverlay } from "../kustomize/ignored_overlay.ts";
 import { cleanPath, type SourceFiles } from "../files/source_files.ts";
 import { mergeVariables, substituteValues, type Variable } from "../substitute/mod.ts";
@@ -57,12 +58,19 @@ export interface RenderContext extends ChartOrigin, DecryptionKeys {
   isUpgrade?: boolean;
   /** Whether plain manifests are rendered without `render.kustomize`, as earlier versions did. @default false */
   ignoresOverlay?: boolean;
+  /** The kind of the Argo CD or Flux object that is rendered. If set, folded scalars change as they do in that tool. */
+  convertedKind?: string | undefined;
+  /** Whether the Release only observes. @default false */
+  isObserving?: boolean | undefined;
 }
 
 /** Returns the part of the context that follows from the Release itself. */
 export function getRenderDefaults(
   release: Release,
-): Pick<RenderContext, "releaseName" | "namespace" | "ignoresOverlay" | "imagePolicies" | "isPublished"> {
+): Pick<
+  RenderContext,
+  "releaseName" | "namespace" | "ignoresOverlay" | "imagePolicies" | "isPublished" | "convertedKind" | "isObserving"
+> {
   const { name, namespace = "default" } = release.metadata;
   return {
     releaseName: name,
@@ -70,6 +78,8 @@ export function getRenderDefaults(
     ignoresOverlay: ignoresOverlay(release),
     imagePolicies: release.spec.images,
     isPublished: !release.spec.source.git,
+    convertedKind: release.spec.convertedFrom?.kind,
+    isObserving: release.spec.observeOnly,
   };
 }
 
@@ -80,12 +90,14 @@ interface CommonJob {
   /** The values for `${NAME}` substitution, or undefined if substitution is disabled. */
   variables: ReadonlyMap<string, string> | undefined;
   images: readonly SelectedImage[] | undefined;
+  /** Only changes the digest. */
+  reprintsFolded?: true;
 }
 
 /** The prepared inputs of a render. The digest covers all inputs except lookups and generated values. */
 export type RenderJob =
   & CommonJob
-  & Pick<RenderContext, "imagePolicies">
+  & Pick<RenderContext, "imagePolicies" | "convertedKind">
   & {
     digest: string;
     /** Warnings about files and settings that have no effect. */
@@ -181,18 +193,21 @@ async function createJob(
   notes.push(...findIgnoredSettings(written, collected), ...type === "Manifests" ? collected.notes : []);
   const { plainInputs } = decryption;
   for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
-  const { imagePolicies } = context;
-  const base = { ...common, secrets, plainInputs, unreadable, notes, staleDependencies, imagePolicies };
+  const { imagePolicies, convertedKind } = context;
+  const base = { ...common, secrets, plainInputs, unreadable, notes, staleDependencies, imagePolicies, convertedKind };
+  // A Render of version 0.5.0 has folded scalars as they were written. It is replaced only if that deploys nothing.
+  const versioned = (read: readonly EngineFile[]): CommonJob =>
+    convertedKind && context.isObserving && mayHaveFolded(read) ? { ...common, reprintsFolded: true } : common;
   if (type === "Manifests") {
     const read = [...collected.files, ...collected.jsonnet?.files ?? [], ...collected.postRender?.files ?? []];
-    const digest = computeDigest(type, common, read, collected.jsonnet?.paths);
+    const digest = computeDigest(type, versioned(read), read, collected.jsonnet?.paths);
     return { ...collected, digest, ...base };
   }
   if (type === "Kustomize") {
     const { job, capabilities } = settings.argocd
       ? await withCapabilities(collected.job, context)
       : { job: collected.job };
-    return { type, job, digest: computeDigest(type, common, job.files, capabilities), ...base };
+    return { type, job, digest: computeDigest(type, versioned(job.files), job.files, capabilities), ...base };
   }
   const { postRender } = collected;
   const helm = resolved && isForValues ? substituteValues(settings, resolved, unreadable) : settings.helm;

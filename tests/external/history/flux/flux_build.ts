@@ -66,8 +66,7 @@ export class FluxBuild {
       this.compared++;
       for (const field of Object.keys({ ...expected, ...actual })) {
         const [flux, convoy] = [expected, actual].map((side) => canonicalJson(side[field] ?? null));
-        const isNamed = spec?.convertedFrom?.differences?.some((text) => text.includes("a blank line"));
-        if (flux === convoy || (isNamed && flux!.replace(/(\\n)+/g, "") === convoy!.replace(/(\\n)+/g, ""))) continue;
+        if (flux === convoy) continue;
         const at = Math.max(0, [...flux!].findIndex((letter, i) => letter !== convoy![i]) - 60);
         mistakes.push(`${key}, ${field}: Flux has ${flux!.slice(at, at + 150)}, Convoy ${convoy!.slice(at, at + 150)}`);
       }
@@ -207,7 +206,7 @@ async function describeFolder(
     ...render,
     substitute: render.substitute && { ...render.substitute, strict: false, required: [] },
   };
-  const context = { variables: [...variables].map(([name, value]) => ({ name, value })) };
+  const context = { convertedKind: node.kind, variables: [...variables].map(([name, value]) => ({ name, value })) };
   const { objects } = await build(source.git!.path, settings, context, { ignore: render.ignore ?? [] });
   const leaked = objects.filter(({ object }) => isFluxObject(object) && !node.spec.has("kubeConfig"));
   return { ...listContents(objects.map(({ object }) => object)), "Flux objects": leaked.length || null };
