@@ -199,5 +199,8 @@ Deno.test(
     const converted = await renderWithConvoy(engines, folder, {}, { convertedKind: "Application" });
     assert.deepEqual(byIdentity(converted), byIdentity(parseObjects(await run("kustomize", ["build", folder]))));
     assert.deepEqual((await renderWithConvoy(engines, folder, {})).at(-1)!.data, { k0: "own(\n  x)" });
+    const plain = { type: "Manifests" as const, include: ["own.yaml"] };
+    const [own] = await renderWithConvoy(engines, folder, plain, { convertedKind: "Application" });
+    assert.deepEqual(own!.data, { k0: "own(\n  x)" });
   }),
 );

@@ -202,3 +202,16 @@ Deno.test("import flux: the placeholder in a reftable repository's HEAD is not a
   const { err } = await importCluster([], { ".git/HEAD": "ref: refs/heads/.invalid\n" });
   assert.doesNotMatch(err, /working tree has the branch/);
 });
+
+Deno.test("a folded text that Flux changes is named", async () => {
+  const manifest = (name: string, text: string): string =>
+    `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata:\n  a: ${text}\n  b: c`;
+  const { out, err } = await importFiles({
+    "flux.yaml": [GIT, kustomization("cart")],
+    "cart/a.yaml": manifest("indented", ">-\n    sum(\n      up\n    )"),
+    "cart/b.yaml": manifest("flat", ">-\n    one\n    two"),
+    "cart/c.yaml": manifest("literal", "|\n    nested: >\n      one\n        two"),
+  });
+  const named = (out + err).replaceAll(/[\s#]+/g, " ").matchAll(/folded text \(>\) in ConfigMap (\w+)/g);
+  assert.deepEqual(new Set(named.map(([, name]) => name)), new Set(["indented"]));
+});
