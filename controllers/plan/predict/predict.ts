@@ -322,7 +322,7 @@ async function useCluster(
     const { cause, message } = excuseExistingFailure(failure, { hasSameInputs: keepsSettings(ctx) }) ?? failure;
     findings.addGap(cause, undefined, message);
     // What the cluster has answered before the outage is more exact.
-    if (failure.isUnreachable && findings.prediction.consequences.length === length) await runOffline();
+    if (failure.facts.isUnreachable && findings.prediction.consequences.length === length) await runOffline();
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     // The message may quote Secret data.

@@ -156,7 +156,7 @@ async function renderDespiteOutage(
   const withheld = findWithheldSecret(ctx, change.after, online.merged);
   const sides = { ...online, base: withheldBase ?? online.base, merged: withheld ?? online.merged };
   const failure = [sides.base, sides.merged].filter((side) => side instanceof RenderFailure)
-    .find(({ isUnreachable }) => isUnreachable) ?? withheld ?? (change.after ? undefined : withheldBase);
+    .find(({ facts }) => facts.isUnreachable) ?? withheld ?? (change.after ? undefined : withheldBase);
   if (!failure) return { ctx, sides };
   const offline = withStandIn(ctx, {
     capabilities(release) {

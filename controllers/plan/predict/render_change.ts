@@ -154,13 +154,11 @@ export async function renderChange(
     const renderer = new SideRenderer(side === after ? { ...ctx, loader } : ctx, shared, side, source);
     if (side === after) reads.lookups = renderer.lookups;
     const result = await catchFailures(side.release, () => render(renderer));
-    if (!(result instanceof RenderFailure) || result.isUnreachable) return result;
+    if (!(result instanceof RenderFailure) || result.facts.isUnreachable) return result;
     // Without the revision, the same failure has the same message on both sides.
     const message = result.message.replaceAll(source.artifact.revision, "the source");
     const kind = renderer.reader.hadOutage ? "Unavailable" : result.kind;
-    return Object.assign(new RenderFailure(kind, message, result.missingInput), {
-      isChartBroken: result.isChartBroken,
-    });
+    return new RenderFailure(kind, message, { ...result.facts, isChartBroken: renderer.hadChartError });
   }
   let baseHasCharts = false;
   let baseJob: RenderJob | undefined;
@@ -222,7 +220,7 @@ function blamePlaceholders(
   if (!placeholders.isUsed || !(base instanceof RenderFailure && merged instanceof RenderFailure)) return merged;
   const { message } = merged;
   if (
-    merged.isChartBroken || isTemplateSyntaxError(message) || !excuseExistingFailure(merged, { error: base.message })
+    merged.facts.isChartBroken || isTemplateSyntaxError(message) || !excuseExistingFailure(merged, { error: base.message })
   ) return merged;
   const mayBeCause = placeholders.hasUntracedInputs || placeholders.hidesTemplates || placeholders.occursIn(message) ||
     isTemplateTypeError(message) || explainsFailure(placeholders, job, undefined, message);
@@ -292,7 +290,7 @@ async function renderMerged(
     const mayBeCaused = placeholders.doubts.size > 0 ||
       (placeholders.isUsed && (hasCharts(job) || !base || hasMatchingPatch(job, placeholders)) &&
         !isTemplateSyntaxError(result.message));
-    if (result.kind !== "Invalid" || !mayBeCaused || (ctx.standIn && result.isChartBroken)) return result;
+    if (result.kind !== "Invalid" || !mayBeCaused || (ctx.standIn && renderer.hadChartError)) return result;
     if (!explainsFailure(placeholders, job, base?.job, result.message)) {
       return new RenderFailure("Failure", result.message);
     }

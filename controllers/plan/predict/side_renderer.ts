@@ -40,15 +40,18 @@ import type { GapCause } from "../../../shared/api/plan/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { isTransient } from "../../../shared/release/changes/live.ts";
 
+interface FailureFacts {
+  /** The name of the Secret or ConfigMap that the render lacks. */
+  readonly missingInput?: string;
+  /** Whether the Release's cluster did not answer. */
+  readonly isUnreachable?: boolean;
+  /** Whether a chart has failed for a cause that no values can change. */
+  readonly isChartBroken?: boolean;
+}
+
 /** Why a side has no objects. `Invalid` is a rejection by the render itself. */
 export class RenderFailure {
-  /** @param missingInput the name of the Secret or ConfigMap that the render lacks */
-  constructor(readonly kind: "Invalid" | GapCause, readonly message: string, readonly missingInput?: string) {}
-
-  /** Whether the Release's cluster did not answer. */
-  isUnreachable = false;
-  /** Whether a chart has failed for a cause that no values can change. */
-  isChartBroken = false;
+  constructor(readonly kind: "Invalid" | GapCause, readonly message: string, readonly facts: FailureFacts = {}) {}
 
   get cause(): GapCause {
     return this.kind === "Invalid" ? "Failure" : this.kind;
@@ -59,12 +62,10 @@ export class RenderFailure {
     const isTemporary = reason === "SourceFailed"
       ? requeueAfter !== undefined
       : ["ClusterUnreachable", "Suspended", "Progressing", "ApplyFailed"].includes(reason);
-    const failure = new RenderFailure(isTemporary ? "Unavailable" : "Failure", message);
-    return Object.assign(failure, { isUnreachable: reason === "ClusterUnreachable" });
+    const isUnreachable = reason === "ClusterUnreachable";
+    return new RenderFailure(isTemporary ? "Unavailable" : "Failure", message, { isUnreachable });
   }
 }
-
-class BrokenChartError extends RenderError {}
 
 /** Finds the files of a side, within the current Grants. */
 export async function findSideSource(
@@ -84,7 +85,7 @@ export async function catchFailures<T>(release: Release, run: () => Promise<T | 
     return result instanceof Blocked ? RenderFailure.from(result) : result;
   } catch (error) {
     if (error instanceof ArtifactPendingError) return new RenderFailure("Unavailable", error.message);
-    if (error instanceof MissingValuesError) return new RenderFailure("Failure", error.message, error.objectName);
+    if (error instanceof MissingValuesError) return new RenderFailure("Failure", error.message, { missingInput: error.objectName });
     if (error instanceof ValuesError) {
       const isOutage = error.cause instanceof StatusError && isTransient(error.cause);
       return new RenderFailure(
@@ -99,10 +100,7 @@ export async function catchFailures<T>(release: Release, run: () => Promise<T | 
       );
     }
     if (!(error instanceof RenderError)) throw error;
-    if (!(error.cause instanceof EngineFailure)) {
-      const isChartBroken = error instanceof BrokenChartError;
-      return Object.assign(new RenderFailure("Invalid", error.message), { isChartBroken });
-    }
+    if (!(error.cause instanceof EngineFailure)) return new RenderFailure("Invalid", error.message);
     return new RenderFailure(
       ["Closed", "Crashed"].includes(error.cause.kind) ? "Unavailable" : "Failure",
       error.message,
@@ -125,6 +123,8 @@ const UNCHECKED: EntryCheck = { revealed: {}, held: [], heldSources: [] };
 export class SideRenderer {
   /** Whether a manifest has had fresh values. */
   hasGenerated = false;
+  /** Whether the engine has rejected a chart regardless of its values. The pipeline drops that error, which is unmasked. */
+  hadChartError = false;
   /** The lookups that were made with placeholders. Those of the real base may have secret arguments. */
   readonly lookups: LookupResponse["request"][] = [];
   readonly reader: TargetReader;
@@ -174,9 +174,7 @@ export class SideRenderer {
     generated: GeneratedValues | "Real",
     { release = this.side.release, ...options }: Partial<ResolveContext> = {},
   ): Promise<ResolvedRender> {
-    // The pipeline drops the engine's error, which has unmasked text.
-    let isChartBroken = false;
-    const engines = generated === "Real" ? this.#getEngines() : this.#protect(generated, () => isChartBroken = true);
+    const engines = generated === "Real" ? this.#getEngines() : this.#protect(generated);
     const load = (renderRef: string) => tryGetRender(this.ctx.client, release.metadata, renderRef);
     const active = job.type === "Helm" && !options.deployed ? activeRender(release.status) : undefined;
     return await renderRelease(release, this.source, {
@@ -188,8 +186,6 @@ export class SideRenderer {
       getDigestKey: () => ensureDigestKey(this.ctx),
       hasPlaceholders: generated !== "Real",
       ...options,
-    }).catch((error) => {
-      throw isChartBroken && error instanceof RenderError ? new BrokenChartError(error.problems) : error;
     });
   }
 
@@ -231,7 +227,7 @@ export class SideRenderer {
     );
   }
 
-  #protect(generated: GeneratedValues, onBrokenChart: () => void): Engines {
+  #protect(generated: GeneratedValues): Engines {
     const engines = withPlaceholders(
       this.#getEngines(),
       this.shared.placeholders,
@@ -244,7 +240,7 @@ export class SideRenderer {
       helm: (job, limits) => {
         this.lookups.push(...job.lookups?.map(({ request }) => request) ?? []);
         return engines.helm(job, limits).catch((error) => {
-          if (isChartError(error) && !hasPlaceholder(error.message)) onBrokenChart();
+          this.hadChartError ||= isChartError(error) && !hasPlaceholder(error.message);
           throw error;
         });
       },

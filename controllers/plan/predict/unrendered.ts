@@ -37,7 +37,7 @@ export function reportConversionError(ctx: Context, change: ReleaseChange, from:
 
 export function reportRenderFailure(ctx: Context, change: ReleaseChange, failure: RenderFailure): void {
   const { findings, peers, atBase: { render, breaksBase } } = ctx;
-  const { message, missingInput } = failure;
+  const { message, facts: { missingInput } } = failure;
   const creator = missingInput && findCreator(peers.listObjects(), missingInput);
   if (creator) {
     const text = `the render fails, unless ${creator.kind} ${creator.metadata.name} creates its input: ${message}`;
