@@ -12,6 +12,7 @@ import { type Gap, OBSERVING_HOLD, type PlanObject } from "../../../shared/api/p
 import { specContains } from "../../../shared/api/releaseset/mod.ts";
 import { findUnapplied, followsSource, hasAppliedObject, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { APPLY_MANAGER, desiredObject, resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 import { getHubName, getOwner } from "../../../shared/cluster/target/mod.ts";
@@ -228,7 +229,8 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
   const isHeld = prediction.isChanged ? hasHold : !followsSource(readReleaseState(release)) || isLeftOut;
   const own = isHeld ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
   const merged = isDeleted ? null : after;
-  const origin = (before as Partial<Release> | undefined)?.spec?.convertedFrom;
+  const spec = object.kind === "ReleaseSet" ? getField(before, "spec", "template", "spec") : before?.spec;
+  const origin = (spec as Partial<Release["spec"]> | undefined)?.convertedFrom;
   const toolDeletion = origin && prediction.toolDeletions?.get(formatOrigin(origin));
   return {
     location,
@@ -238,7 +240,7 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
     base: merged === undefined ? undefined : before,
     merged,
     ...prediction.orphanedReleases?.has(id) && { keepsObjects: true },
-    ...toolDeletion !== undefined && { toolDeletion },
+    ...toolDeletion && { toolDeletion },
     holds: [...new Set([...inheritedHolds, ...own])].sort(),
   };
 }

@@ -2,14 +2,17 @@
 import { formatOrigin, type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { canReturnToArgoCd } from "../predict/converted.ts";
+import { isRemovedByTool } from "../predict/planned_peers.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { findChangedAccess, listInputEdits, listLiftedFreeze, readsChangedRepository } from "./inputs.ts";
 import { Memo } from "./memo.ts";
 import { expandSet } from "./sets.ts";
-import type { PlanContext, Subject } from "./types.ts";
+import type { Edit, PlanContext, Subject } from "./types.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import { isKeptByTool } from "../../../shared/release/changes/converted_children.ts";
+import { leavesWithOrphaningParent } from "../../../shared/release/changes/converted_children.ts";
 
 const TWO_WRITERS: Gap = {
   cause: "Failure",
@@ -85,12 +88,14 @@ export class SubjectSelector {
     const remaining = !merged && base?.spec.convertedFrom ? listSiblings(view, "merged", key) : [];
     const isEmptied = hasChildren(base, remaining);
     const isFilled = !base && merged?.spec.convertedFrom && hasChildren(merged, listSiblings(view, "base", key));
-    const { keepsObjects, toolDeletion } = view.findEdit("Release", key) ?? {};
-    const parentChange = live && merged?.spec.observeOnly && toolDeletion || undefined;
+    const toolDeletion = findToolDeletion(view, subject);
+    const isExposed = merged &&
+      (merged.spec.observeOnly ? toolDeletion?.uninstalls : canReturnToArgoCd(merged, findOwner(view, key)));
+    const parentChange = live && isExposed ? toolDeletion?.cause : undefined;
     let deletionPolicy: Release["spec"]["deletionPolicy"] | undefined;
     if (base && !merged) {
-      if (base.spec.observeOnly && toolDeletion !== undefined) deletionPolicy = toolDeletion ? "Delete" : "Orphan";
-      else if (keepsObjects || isKeptByTool(base, remaining)) deletionPolicy = "Orphan";
+      if (base.spec.observeOnly && toolDeletion) deletionPolicy = toolDeletion.uninstalls ? "Delete" : "Orphan";
+      else if (isKeptByConvoy(view, base, remaining)) deletionPolicy = "Orphan";
     }
     return this.#subjects.get(key, [...inputs, deletionPolicy, isEmptied, isFilled, parentChange], () => ({
       ...subject,
@@ -107,6 +112,28 @@ export class SubjectSelector {
 
 export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
+}
+
+/** Returns what `simulateDeletions` says about the application of a converted Release, or about its ApplicationSet. */
+function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDeletion"] {
+  const set = base?.metadata.labels?.[RELEASE_SET];
+  if (!set) return view.findEdit("Release", key)?.toolDeletion;
+  const deletion = view.listEdits("ReleaseSet").find((one) => {
+    const [namespace, name] = one.key.split("/");
+    return namespace === base.metadata.namespace && setLabel(name!) === set;
+  })?.toolDeletion;
+  // The simulation ends at the ApplicationSet, whose Applications may lack the finalizer.
+  return deletion && base.spec.deletionPolicy === "Orphan" ? { ...deletion, uninstalls: false } : deletion;
+}
+
+function findOwner(view: PlanSides, edited: string): Release | undefined {
+  return view.objects<Release>("merged", "Release").get(view.findEdit("Release", edited)?.owner ?? "");
+}
+
+/** Whether the parent deletes a Release without uninstalling it. That does not stop the tool that deploys it. */
+function isKeptByConvoy(view: PlanSides, release: Release, remaining: readonly Release[]): boolean {
+  const keepsObjects = !isRemovedByTool(release) && view.findEdit("Release", keyOf(release))?.keepsObjects;
+  return keepsObjects || leavesWithOrphaningParent(release, remaining);
 }
 
 /** Whether the application of a converted Release applies that of one of the others. */

@@ -1,4 +1,5 @@
 /** The types and limits that the parts of one plan share. @module */
+import type { ToolDeletion } from "../../../shared/convert/follow/tool_deletions.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { type Consequence, type Gap, MAX_DIFFS_LENGTH } from "../../../shared/api/plan/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -64,8 +65,8 @@ export interface Edit extends Record<PlanSide, Unstructured | null | undefined> 
   takenFrom?: string | undefined;
   /** Whether it deletes a Release without uninstalling it. */
   keepsObjects?: true;
-  /** Why the other tool can uninstall a converted Release's application, or null if that leaves Git and keeps running. */
-  toolDeletion?: string | null;
+  /** What the other tool does to the origin of a converted Release or ReleaseSet. */
+  toolDeletion?: ToolDeletion;
   /** What the edit waits for. */
   holds: string[];
 }

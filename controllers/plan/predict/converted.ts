@@ -14,13 +14,22 @@ export function isPlaceholder({ spec, status }: Release): boolean {
   return spec.convertedFrom?.error !== undefined && !status?.next && !activeRender(status);
 }
 
+/** Whether the application is switched, and Argo CD would deploy it again after recreating its Application. */
+export function canReturnToArgoCd({ spec }: Release, root: Release | undefined): boolean {
+  const convert = root?.spec.render.convert;
+  return !spec.observeOnly && spec.convertedFrom?.tool === "ArgoCD" && convert !== undefined && !convert.finished;
+}
+
+/** Says that a move can end the switch of an application. */
+export function reportSwitchedMove(findings: Findings, release: Release, move: string): void {
+  const effect =
+    "If Argo CD deletes the stopped Application and creates it again, Argo CD deploys it instead of Convoy";
+  findings.add("Note", undefined, `${move}. Its objects stay. ${effect}. ${describeNewSwitch(release)}`);
+}
+
 /** Says that a switched application returns to Argo CD if it is removed and restored. */
 export function reportToolInRemoval(findings: Findings, release: Release, releases: PlanContext["releases"]): void {
-  const { convertedFrom, observeOnly } = release.spec;
-  if (!convertedFrom) return;
-  const { tool } = convertedFrom;
-  const convert = releases.get(getOwner(release)?.release ?? "")?.spec.render.convert;
-  if (!observeOnly && tool === "ArgoCD" && convert && !convert.finished) {
+  if (canReturnToArgoCd(release, releases.get(getOwner(release)?.release ?? ""))) {
     const message =
       "If you restore it in Git after its Application was pruned, it returns to Argo CD until you switch it again";
     findings.add("Note", undefined, message);

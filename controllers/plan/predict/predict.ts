@@ -22,7 +22,13 @@ import { getTarget, isDeletedOrRetired } from "../../../shared/release/common/mo
 import { type ClusterContext, listObserved, type Rollout } from "./cluster/cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
-import { isPlaceholder, reportDifferences, reportLapsedSwitch, reportToolInRemoval } from "./converted.ts";
+import {
+  isPlaceholder,
+  reportDifferences,
+  reportLapsedSwitch,
+  reportSwitchedMove,
+  reportToolInRemoval,
+} from "./converted.ts";
 import { Findings } from "./findings.ts";
 import { isRemovedByTool, PlannedPeers } from "./planned_peers.ts";
 import { createOfflineTarget } from "./offline/offline_target.ts";
@@ -84,6 +90,7 @@ export async function predict(
   if (origin) ctx.findings.prediction.isChanged = settings.length > 0;
   else if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);
   if (origin) reportLapsedSwitch(ctx.findings, ctx.atBase.release, release);
+  if (change.parentChange && !release.spec.observeOnly) reportSwitchedMove(ctx.findings, release, change.parentChange);
   const isRetiring = before && selectMode(release) === "Retire" && selectMode(before.release) !== "Retire";
   if (!sides.merged || isRetiring) await predictRemoval(ctx, change, sides);
   else if (origin?.error !== undefined) reportConversionError(ctx, change, origin);

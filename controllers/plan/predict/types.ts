@@ -13,6 +13,7 @@ import type { Pacer } from "./pacer.ts";
 import type { ReleaseInformers } from "../../../shared/release/common/mod.ts";
 import type { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 import type { ConvertedRepository } from "../../../shared/convert/follow/convert_repository.ts";
+import type { ToolDeletion } from "../../../shared/convert/follow/tool_deletions.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import type { ReplaceData } from "../../../shared/render/inputs/mod.ts";
 import type { UnformattedDiff } from "../../../shared/release/diff/mod.ts";
@@ -43,7 +44,7 @@ export interface ReleaseChange {
   exclusion?: Exclusion | undefined;
   /** Set if the Release is removed, but its application stays as a parent without objects of its own. */
   isEmptied?: boolean | undefined;
-  /** Set if the other tool can uninstall the application because it, or an object above it, gets another parent. */
+  /** Names a move of the application or of a parent that can make the other tool reinstall it, or end its switch. */
   parentChange?: string | undefined;
 }
 
@@ -125,7 +126,7 @@ export interface Prediction {
   /** The IDs of the Releases that a parent deletes without uninstalling them. */
   orphanedReleases?: Set<string>;
   /** For a following root, the result of `simulateDeletions`. */
-  toolDeletions?: ReadonlyMap<string, string | null> | undefined;
+  toolDeletions?: ReadonlyMap<string, ToolDeletion> | undefined;
   charts?: ChangedVersion[];
   diff?: UnformattedDiff | undefined;
   renderRef?: string | undefined;

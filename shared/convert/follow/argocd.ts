@@ -18,7 +18,7 @@ import type { Conversion, OutputObject } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
 import { listBlockers, listKargoStages, readSubject } from "./argocd_blockers.ts";
-import { isPruned, listKeptWithout, toToolNode } from "./argocd_deletion.ts";
+import { allowsDeletion, isPruned, listKeptWithout, toToolNode } from "./argocd_deletion.ts";
 import {
   describeForSwitch,
   describeUnknownFields,
@@ -227,6 +227,7 @@ class TreeConverter {
     for (const draft of set.drafts) {
       // A commit must not instruct the hub through labels and annotations.
       draft.metadata = {};
+      if (!allowsDeletion(entry, this.#settings)) draft.spec.deletionPolicy = "Orphan";
       addExclusions(draft.spec, this.#settings.exclusions!);
       const title = draft.title.replace(/^[-.]+|[-.]+$/g, "");
       const name = this.nameRelease(entry, draft.cluster, draft.suffix, title);

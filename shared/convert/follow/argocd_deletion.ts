@@ -50,7 +50,8 @@ function cascades(parent: Entry, child: JsonObject, settings: Settings): boolean
   return finalizers.some((name) => name.startsWith(CASCADE)) && !isProtected(child, parent, "Delete");
 }
 
-function allowsDeletion({ object }: Entry, settings: Settings): boolean {
+/** Whether an ApplicationSet deletes the Applications that it no longer generates. */
+export function allowsDeletion({ object }: Entry, settings: Settings): boolean {
   return ["sync", "create-delete"].includes(readSetPolicy(object, settings));
 }
 

@@ -1,4 +1,8 @@
-/** Decides whether a following root uninstalls an application that it no longer renders. @module */
+/**
+ * Decides whether Convoy uninstalls an application that a following root no longer renders. Only the stored Release
+ * counts, so the removing commit cannot widen a deletion. `simulateDeletions` predicts what the other tool does instead.
+ * @module
+ */
 import { type ConvertedFrom, formatOrigin, isOrphaned, type Release, RELEASES } from "../../api/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, keyOf } from "../../kube/client/mod.ts";
@@ -13,7 +17,10 @@ import { findObserved, isSameApplication } from "./observers.ts";
  * Whether the application has left Git together with a parent whose removal leaves it running.
  * @param remaining the Releases that the root still renders
  */
-export function isKeptByTool({ spec }: Pick<Release, "spec">, remaining: readonly Pick<Release, "spec">[]): boolean {
+export function leavesWithOrphaningParent(
+  { spec }: Pick<Release, "spec">,
+  remaining: readonly Pick<Release, "spec">[],
+): boolean {
   const has = (parent: string, origin: ConvertedFrom | undefined): boolean =>
     origin !== undefined && (formatOrigin(origin) === parent || origin.parents?.includes(parent) === true);
   return spec.convertedFrom?.keptWithout?.some((parent) =>
@@ -36,7 +43,7 @@ export async function decideConvertedChildren(
     const release = await ifReadable(client.get<Release>(RELEASES, entry));
     if (!release || getOwner(release)?.release !== keyOf(root)) continue;
     const child = { client, release, peers: await readPeersOf(ctx, release) };
-    if (isOrphaned(release) || isKeptByTool(release, remaining) || await hasOnlyClaimedObjects(child)) {
+    if (isOrphaned(release) || leavesWithOrphaningParent(release, remaining) || await hasOnlyClaimedObjects(child)) {
       changes.set(entry, { action: "Delete", keepsObjects: true });
       continue;
     }
