@@ -220,7 +220,8 @@ function blamePlaceholders(
   if (!placeholders.isUsed || !(base instanceof RenderFailure && merged instanceof RenderFailure)) return merged;
   const { message } = merged;
   if (
-    merged.facts.isChartBroken || isTemplateSyntaxError(message) || !excuseExistingFailure(merged, { error: base.message })
+    merged.facts.isChartBroken || isTemplateSyntaxError(message) ||
+    !excuseExistingFailure(merged, { error: base.message })
   ) return merged;
   const mayBeCause = placeholders.hasUntracedInputs || placeholders.hidesTemplates || placeholders.occursIn(message) ||
     isTemplateTypeError(message) || explainsFailure(placeholders, job, undefined, message);

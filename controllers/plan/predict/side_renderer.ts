@@ -85,7 +85,9 @@ export async function catchFailures<T>(release: Release, run: () => Promise<T | 
     return result instanceof Blocked ? RenderFailure.from(result) : result;
   } catch (error) {
     if (error instanceof ArtifactPendingError) return new RenderFailure("Unavailable", error.message);
-    if (error instanceof MissingValuesError) return new RenderFailure("Failure", error.message, { missingInput: error.objectName });
+    if (error instanceof MissingValuesError) {
+      return new RenderFailure("Failure", error.message, { missingInput: error.objectName });
+    }
     if (error instanceof ValuesError) {
       const isOutage = error.cause instanceof StatusError && isTransient(error.cause);
       return new RenderFailure(

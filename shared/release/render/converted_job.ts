@@ -1,14 +1,17 @@
 /** Prepares the job of a following root, whose manifests are the conversion of its repository. @module */
 import { activeRender, listEntryValuesSecrets, readEntryReferences, type Release } from "../../api/mod.ts";
 import { stringifyJson } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 import { type Clock, importLazily } from "../../base/runtime/mod.ts";
 import type { OutputObject } from "../../convert/conversion.ts";
 import type { ConvertedRepository } from "../../convert/follow/convert_repository.ts";
 import type { EntryCheck } from "../../convert/follow/following.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
 import {
   createFileError,
   createProblem,
   type Engines,
+  keepFolds,
   ListedFiles,
   prepareRender,
   type RenderContent,
@@ -68,7 +71,10 @@ export async function prepareConvertedJob(
   const values = Object.fromEntries(variables.map(({ name, value }) => [name, value]));
   const converted = tools.converted ?? await convertChecked({ ...root, check: tools.check }, files, tools, values);
   tools.onConverted?.(converted);
-  const { objects, notes, outlines } = converted;
+  const { notes, outlines } = converted;
+  // The Helm values and patches of a switched application stay as they run.
+  const switched = last?.objects.filter((one) => one.kind === "Release" && !getField(one, "spec", "observeOnly")) ?? [];
+  const objects = keepFolds(converted.objects as unknown as Unstructured[], switched);
   const manifests = objects.map((object) => ({
     path: `${object.kind}/${object.metadata.name}.json`,
     read: () => Promise.resolve(new TextEncoder().encode(stringifyJson(object))),

@@ -8,8 +8,8 @@ import type { Engines, HelmOutput } from "./engine/mod.ts";
 import { describeProblem } from "./common/error.ts";
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import { parseHelmManifests } from "./helm/application.ts";
-import { keepFinalNewlines } from "./final_newlines.ts";
-import { keepDeployedFolds } from "./reprint_objects.ts";
+import { keepFinalNewlines, keepFolds, withObjects } from "./deployed_text.ts";
+import { hasReprinted } from "./reprint_objects.ts";
 import type { EarlierObject } from "./helm/keep_generated.ts";
 import type { KeptValues } from "./helm/preserve_values.ts";
 import type { GeneratedSecret } from "./secrets/generated_secrets.ts";
@@ -206,10 +206,17 @@ export class JobRenderer {
     const base = hasPlaceholders ? [] : (digestBase ?? this.active)?.objects;
     const record = hasPlaceholders ? undefined : source?.record;
     const kept = await keepLookupChecksums(job, complete, { stored: base, isByHelm: Boolean(record), engines, reader });
-    const isByFlux = this.context.release.spec.convertedFrom?.kind === "HelmRelease";
-    const written = record ? parseHelmManifests(record.manifest) : isByFlux ? base : undefined;
-    if (!written) return await this.#addDigests(kept);
-    return await this.#addDigests(keepFinalNewlines(isByFlux ? keepDeployedFolds(kept, written) : kept, written));
+    const { convertedFrom, observeOnly } = this.context.release.spec;
+    const written = record
+      ? parseHelmManifests(record.manifest)
+      : convertedFrom?.kind === "HelmRelease"
+      ? base
+      : undefined;
+    const running = written ?? (observeOnly ? undefined : base);
+    const folded = running && hasReprinted(job, kept.outputs)
+      ? withObjects(kept, keepFolds(kept.objects, running))
+      : kept;
+    return await this.#addDigests(written ? keepFinalNewlines(folded, written) : folded);
   }
 
   async #addDigests(rendered: RenderedRelease): Promise<RenderedRelease> {

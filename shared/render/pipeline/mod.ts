@@ -132,3 +132,4 @@ export {
 } from "./argocd/syntax.ts";
 export { withoutIgnored } from "./files/ignored_files.ts";
 export { DELETE_PATCH } from "./job/unmatched_patches.ts";
+export { keepFolds } from "./deployed_text.ts";

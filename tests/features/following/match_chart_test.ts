@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { NAMESPACES, SECRETS, SWITCH_RECORD } from "../../../shared/api/mod.ts";
-import { getString } from "../../../shared/base/json_fields/mod.ts";
+import { getField, getString } from "../../../shared/base/json_fields/mod.ts";
+import { parseYaml, toYaml } from "../../../shared/base/yaml/mod.ts";
 import { ignoreNotFound, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { createEngines, parseHelmManifests } from "../../../shared/render/pipeline/mod.ts";
 import { HELM_RELEASES, KUSTOMIZATIONS, minimalCrd } from "../../external/switch/flux_resources.ts";
@@ -328,3 +329,29 @@ testChart("a folded text has the blank lines that either version of Helm adds", 
   await push(tool, "2");
   await tool.fleet.until(async () => getString(await tool.get(CONFIG_MAPS, "cart"), "data", "rule"), /^any\(\n{3} +2/);
 });
+
+const RULES = (style: string): string =>
+  "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: cart}\ndata:\n" +
+  `  chart: ${style}\n    any(\n      up)\n  values: {{ .Values.tag | toJson }}`;
+
+testChart(
+  "a switched application keeps a folded text that runs without blank lines",
+  RULES("|-"),
+  async (tool, helm) => {
+    const declare = (text: string): string => toYaml(parseYaml(fluxChart("cart", "TEXT")).value).replace("TEXT", text);
+    const read = async (): Promise<unknown> => getField(await tool.get(CONFIG_MAPS, "cart"), "data");
+    await push(tool, "sum(\n  up)");
+    await helm.upgrade("sum(\n  up)");
+    await tool.expectTakeover(RELEASE, [[CONFIG_MAPS, "cart"]]);
+    const file = "clusters/prod/cart.yaml";
+    await tool.root.push({
+      [file]: declare(">-\n      sum(\n        up)"),
+      "charts/app/templates/all.yaml": RULES(">-"),
+    });
+    await tool.fleet.run(30);
+    assert.deepEqual(await read(), { chart: "any(\n  up)", values: "sum(\n  up)" });
+    await tool.root.push({ [file]: declare(">-\n      max(\n        up)") });
+    await tool.fleet.run(30);
+    assert.deepEqual(await read(), { chart: "any(\n  up)", values: "max(\n\n  up)" });
+  },
+);
