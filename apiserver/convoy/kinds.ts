@@ -40,12 +40,12 @@ import {
   formatVersionChange,
   listConditions,
   readApplicationName,
+  readAppliedName,
   readChart,
   readImages,
   readLastChange,
   readNamedRevision,
   readReleaseState,
-  readRevision,
   summarizeVersion,
   type VersionChange,
 } from "../../shared/api/state/mod.ts";
@@ -153,10 +153,10 @@ const releaseTitle: PrinterColumn = {
 const releaseNamedRevision: PrinterColumn = {
   ...computedColumn(
     "NamedRevision",
-    "The last revision that changed the inputs, if Revision is a later one. It is internal.",
+    "The revision of the latest rollout, if it is not applied yet. It is internal.",
     (release) => {
       const named = readNamedRevision(release);
-      return named === readRevision(release) ? undefined : named;
+      return named === readAppliedName(release) ? undefined : named;
     },
   ),
   isHidden: true,
@@ -180,8 +180,9 @@ const entries: KindEntry[] = [
       conditionStatus("RolloutSucceeded", "Rollout"),
       {
         ...column("Revision", ".status.source.revision"),
-        description: "The deployed revision, or the one that an observed application is compared with.",
-        cell: (object) => readRevision(object as unknown as Release) ?? null,
+        description:
+          "The revision that made the deployed version, or the one that an observed application is compared with.",
+        cell: (object) => readAppliedName(object as unknown as Release) ?? null,
       },
       age,
       releaseState,

@@ -31,6 +31,7 @@ import {
   listWarnings,
   type NextStep,
   type OverallState,
+  readAppliedName,
   readChart,
   readDeployer,
   readImages,
@@ -66,6 +67,8 @@ export interface ReleaseReport {
   follows?: string | undefined;
   applications?: FollowedApplications | undefined;
   revision?: string | undefined;
+  /** The commit that made the deployed version, if `revision` is a later one that changed nothing. */
+  namedRevision?: string | undefined;
   /** For an observing Release, the revision that the cluster is compared with, and the last change of its Render. */
   observedRevision?: string | undefined;
   lastChange?: LastChange | undefined;
@@ -133,6 +136,7 @@ export function buildReleaseReport(
     managedEntries(details.inventory).filter((entry) => entry.stale || entry.state === "Healthy").map(entryId),
   );
   const rank = ({ health }: ShownObject): number => health === "Degraded" ? 0 : health === "Healthy" ? 2 : 1;
+  const named = readAppliedName(release);
   return {
     namespace,
     name,
@@ -148,6 +152,7 @@ export function buildReleaseReport(
     follows: convert && `${TOOL_NAMES[convert.tool]} on Cluster ${convert.cluster.name}`,
     applications,
     revision: status.source?.revision,
+    ...!spec.observeOnly && named !== status.source?.revision && { namedRevision: named },
     ...spec.observeOnly && { observedRevision: status.next?.revision, lastChange: readLastChange(release) },
     valuesRevision: status.source?.valuesRevision,
     followedImages: status.source?.images,
@@ -198,7 +203,10 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
       ...report.deployer ? [["Deployed by:", report.deployer.name]] : [],
       report.follows ? ["Follows:", report.follows] : ["Cluster:", report.cluster],
       ["Source:", report.source],
-      observedRevision ? ["Compared with:", observedRevision] : ["Revision:", report.revision ?? "<none>"],
+      observedRevision
+        ? ["Compared with:", observedRevision]
+        : ["Revision:", report.namedRevision ?? report.revision ?? "<none>"],
+      ...report.namedRevision ? [["Unchanged up to:", report.revision!]] : [],
       ...lastChange?.revision ? [["Changed:", describeChange(lastChange)]] : [],
       ...(report.valuesRevision ? [["Values:", report.valuesRevision]] : []),
       ...Object.entries(report.followedImages ?? {}).map(([name, revision]) => ["Follows:", `${name} ${revision}`]),

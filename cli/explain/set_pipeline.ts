@@ -5,7 +5,6 @@ import {
   describeRevision,
   describeStep,
   FINAL_STEP_NAME,
-  findEntryBeforeRevert,
   formatRunningVersions,
   formatShortHeadline,
   formatStepState,
@@ -61,7 +60,7 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
     revision: set.status?.revision,
     steps: listShownSteps(set).map((status) => ({
       ...status,
-      ...summarizeRevision(set, status.revision, findEntryBeforeRevert(set, status)?.sources),
+      ...summarizeRevision(set, status.revision, "Deployed"),
       versions: formatRunningVersions(set, status),
       pin: pins.find(({ step }) => step === status.step),
     })),
@@ -148,5 +147,5 @@ function formatDetails(set: ReleaseSet, status: PipelineStep): string {
 
 function describePin(set: ReleaseSet, { revision, by, expiresAt, overrideFreeze, reason }: StepPin): string {
   const terms = `${expiresAt ? ` until ${expiresAt}` : ""}${overrideFreeze ? ", overriding any freeze" : ""}`;
-  return `${describeRevision(set, revision)}, set by ${by}${terms}${reason ? `: ${reason}` : ""}`;
+  return `${describeRevision(set, revision, "Deployed")}, set by ${by}${terms}${reason ? `: ${reason}` : ""}`;
 }

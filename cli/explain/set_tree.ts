@@ -2,7 +2,6 @@
 import { type Release, RELEASE_SETS, type ReleaseSet, SET_ITEM, SET_NEXT } from "../../shared/api/mod.ts";
 import {
   findClusterStep,
-  findEntryBeforeRevert,
   findReleaseStep,
   formatStepState,
   listShownSteps,
@@ -68,7 +67,7 @@ export async function readSetTree(api: WarnedConnection, name: string): Promise<
     title: `Step ${formatStepName(set, status)}`,
     state: formatStepState(status),
     revision: status.revision ?? "",
-    version: summarizeRevision(set, status.revision, findEntryBeforeRevert(set, status)?.sources).version,
+    version: summarizeRevision(set, status.revision, "Deployed").version,
     message: status.message ?? "",
     releases: toNodes(byStep.get(status)),
   }));

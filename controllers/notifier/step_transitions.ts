@@ -16,9 +16,8 @@ import {
   formatApproveCommand,
   formatShortHeadline,
   formatStepVersions,
-  getRevision,
   hasCurrentSteps,
-  listShownSources,
+  listNamingSources,
   listSteps,
   nameRevision,
   parseSetRevision,
@@ -157,14 +156,15 @@ function describeSubject(
   const { step, reason = "", clusterNames = [] } = status;
   const [member] = members.toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
   const cluster = member?.spec.cluster.name ?? clusterNames[0] ?? "";
-  const id = (isRecovery ? undefined : findFailedRevision(status) ?? status.nextRevision) ?? status.revision;
+  const arriving = isRecovery ? undefined : findFailedRevision(status) ?? status.nextRevision;
+  const id = arriving ?? status.revision;
   return {
     name: member?.metadata.name ?? releaseName(set.metadata.name, cluster),
     cluster,
-    revision: listShownSources(getRevision(set, id))[0]?.revision ?? "",
+    revision: listNamingSources(set, id, arriving ? undefined : "Deployed")[0]?.revision ?? "",
     reason: isRecovery ? "Succeeded" : reason,
     message: isRecovery
-      ? `Revision ${describeRevision(set, id!)} has passed ${describeStep(set, step)}`
+      ? `Revision ${describeRevision(set, id!, "Deployed")} has passed ${describeStep(set, step)}`
       : formatShortHeadline(set, step),
     releaseSet: set.metadata.name,
     step,

@@ -121,7 +121,9 @@ function emitPinExpiries(events: EventRecorder, before: ReleaseSet, after: Relea
     const { revision } = current;
 
     const verb = revision === pinned.revision ? "stays at" : "continues with";
-    const outcome = revision ? `${verb} revision ${describeRevision(after, revision)}` : "waits for a revision";
+    const outcome = revision
+      ? `${verb} revision ${describeRevision(after, revision, "Deployed")}`
+      : "waits for a revision";
     const message = `The pin of ${describeStep(after, step)}${by ? ` by ${by}` : ""} expired at ${expiresAt}`;
     events.event(after, "Normal", "PinEnded", `${message}. The step ${outcome}`);
   }

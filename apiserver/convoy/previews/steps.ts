@@ -47,7 +47,9 @@ export function* listPinWarnings(set: ReleaseSet, { step, revision, expiresAt }:
 export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned }: SetRollback): Iterable<string> {
   for (const { clusters, revision } of exceptions) {
     yield revision
-      ? `cluster ${formatNames(clusters)}: returns to ${describeRevision(set, revision)}, which passed there before`
+      ? `cluster ${formatNames(clusters)}: returns to ${
+        describeRevision(set, revision, "Deployed")
+      }, which passed there before`
       : `cluster ${formatNames(clusters)}: not affected by the last change, and not rolled back`;
   }
   if (returned.length === 0) return;

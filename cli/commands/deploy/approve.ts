@@ -8,7 +8,6 @@ import {
   describeRevision,
   describeStep,
   findApproval,
-  findEntryBeforeRevert,
   findSkip,
   formatShortHeadline,
   formatStepFlags,
@@ -279,7 +278,7 @@ function listDetails(
     ...current && current !== revision
       ? [[
         "Replaces:",
-        describeRevision(set, current, findEntryBeforeRevert(set, { step, revision: current })?.sources),
+        describeRevision(set, current, "Deployed"),
       ]]
       : [],
     ...clusterNames.length > 0 ? [["Clusters:", formatNames(clusterNames, Infinity, ownClusters)]] : [],

@@ -117,7 +117,7 @@ function listOperationsDuring(set: ReleaseSet, entry: SetHistoryEntry): Operatio
 }
 
 function formatCells(set: ReleaseSet, entry: SetHistoryEntry): string[] {
-  const { version, author, subject } = summarizeRevision(set, entry.revision, entry.sources);
+  const { version, author, subject } = summarizeRevision(set, entry.revision, entry);
   // Without an approval, the rollout is attributed to the user who changed the set.
   const change = entry.trigger === "Promotion" && !entry.sources ? getRevision(set, entry.revision)?.change : undefined;
   const name = entry.name ?? (entry.step === getFinalStep(set) ? FINAL_STEP_NAME : "");

@@ -14,9 +14,8 @@ import {
   describeRevision,
   describeStep,
   describeWaitingLimit,
-  findEntryBeforeRevert,
   findReleaseStep,
-  formatRangeStart,
+  formatRangeEnd,
   formatRollbackOrigin,
   formatRunningVersions,
   formatStepVersions,
@@ -197,23 +196,22 @@ async function storePins(
     const isRepeated = listActivePins(before, io.clock.now())
       .some((pin) => pin.step === step && pin.revision === revision && isUnfinishedRollback(before, pin));
     const status = listSteps(before)[step - 1];
-    const recorded = findEntryBeforeRevert(before, status)?.sources;
-    const start = current === revision ? current : formatRangeStart(before, status);
+    const start = current && formatRangeEnd(step, current);
     const change = isRepeated
       ? "still returns to"
       : current === revision
       ? "stays at"
       : current
-      ? `changes from ${describeRevision(set, current, recorded)} to`
+      ? `changes from ${describeRevision(set, current, "Deployed")} to`
       : "gets";
     const from = status && formatRunningVersions(before, status).split(" -> ")[0];
     const to = formatStepVersions(before, step, revision);
     const rows = [
       ...from && to && from !== to ? [["Versions:", `${from} -> ${to}`]] : [],
-      ...toCommitRows(await fetchCommitRange(client, before, start, revision, context.report)),
+      ...toCommitRows(await fetchCommitRange(client, before, start, formatRangeEnd(step, revision), context.report)),
     ];
     return [
-      `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision)}`,
+      `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision, "Deployed")}`,
       formatRows(rows.map(([title, text]) => [`    ${title}`, text!])),
     ].filter(Boolean);
   });

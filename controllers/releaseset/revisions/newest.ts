@@ -105,6 +105,8 @@ export function addRevision(
   const shown = listShownSources(before);
   if (shown.length > 0) {
     noteSources(added, before?.sources ?? []);
+    // Snapshots are named after their files, so those of a retained revision are used again, with their commits.
+    if (before?.renderRef) added.original = before.original ?? { createdAt: before.createdAt, sources: shown };
     for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= shown;
   }
   progress.revisions = [added, ...progress.revisions.filter((other) => other !== before)];

@@ -45,6 +45,12 @@ const revision = z.object({
   specSource: committedSource.optional().describe(
     "The commit with which a parent Release changed the set or its values, unless the set follows that repository.",
   ),
+  original: z.object({
+    createdAt: time().describe("Time when the controller first saw it."),
+    sources: atomicList(committedSource).describe("The sources that named it then."),
+  }).optional().describe(
+    "Set if a revert repeated the revision while it was retained. Its Releases report these sources.",
+  ),
   equalSourceRevisions: atomicList(z.string()).optional().describe(
     "The last 10 later source revisions that changed none of its inputs.",
   ),

@@ -35,6 +35,7 @@ export * from "../queries/input_revisions.ts";
 export * from "../queries/unapplied_objects.ts";
 export * from "./selected_images.ts";
 export * from "./sets/set_actions.ts";
+export * from "./sets/set_versions.ts";
 export * from "./sets/set_approval.ts";
 export * from "./set_headline.ts";
 export * from "./sets/set_records.ts";

@@ -8,7 +8,7 @@ import { parseCommit } from "../queries/revision.ts";
 import { describeCommit } from "./commit_report.ts";
 import { type DesignedWait, SET_HOLDS } from "./designed_wait.ts";
 import { listSteps } from "./sets/promotion.ts";
-import { describeStep, findClusterStep, summarizeRevision } from "./sets/set_actions.ts";
+import { describeStep, findClusterStep, type RevisionPlace, summarizeRevision } from "./sets/set_actions.ts";
 import { getRolloutCondition } from "./sets/set_verdict.ts";
 
 /** These problems hide the cause of an earlier failure. */
@@ -115,7 +115,7 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   if (queuedRevision) {
     const queued = nameRevision(set, queuedRevision);
     return {
-      summary: `${title} is still rolling out ${nameRevision(set, revision)}, so ${queued} is queued`,
+      summary: `${title} is still rolling out ${nameRevision(set, revision, "Deployed")}, so ${queued} is queued`,
       cause: `To deploy it now, pin the step to revision ${queuedRevision} and then unpin it`,
     };
   }
@@ -133,14 +133,16 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   }
   const failure = reason === "Failed" ? explainFailure(set, status, title) : undefined;
   if (failure) return failure;
-  return { summary: message ? `${title}: ${message}` : `${title} is rolling out ${nameRevision(set, revision)}` };
+  return {
+    summary: message ? `${title}: ${message}` : `${title} is rolling out ${nameRevision(set, revision, "Deployed")}`,
+  };
 }
 
 /** Omits the commit's author, who would be taken for the user who set the pin. */
 function describePin(set: ReleaseSet, { step, revision }: StepStatus): string {
   const pin = set.spec.pins?.find((pin) => pin.step === step && pin.revision === revision);
   const by = pin?.by ? ` by ${pin.by}` : "";
-  const target = nameRevision(set, revision, false);
+  const target = nameRevision(set, revision, "Deployed", false);
   return pin?.rollbackTo === undefined
     ? `is pinned${by} to ${target}`
     : `was rolled back${by}, and is pinned to ${target}`;
@@ -182,8 +184,8 @@ function nameFailure(set: ReleaseSet, step: number, id: string | undefined): str
   return nameRevision(set, id) + since;
 }
 
-export function nameRevision(set: ReleaseSet, id: string | undefined, hasAuthor = true): string {
-  const { version, subject, author } = summarizeRevision(set, id);
+export function nameRevision(set: ReleaseSet, id: string | undefined, place?: RevisionPlace, hasAuthor = true): string {
+  const { version, subject, author } = summarizeRevision(set, id, place);
   if (!version) return `revision ${id}`;
   return [version, subject && `"${subject}"`, hasAuthor && author && `by ${author}`].filter(Boolean).join(" ");
 }

@@ -10,9 +10,8 @@ import { type Application, isSet, type RelationView } from "../view.ts";
 
 const MAX_LISTED = 20;
 
-/** IDs of a set's revisions, or source revisions of a Release. */
+/** IDs of a set's revisions or results of `formatRangeEnd`, or source revisions of a Release. */
 export interface RevisionRange {
-  /** For a set, it can also be a result of `formatRangeStart`. */
   from: string;
   to: string;
 }
@@ -30,9 +29,11 @@ export async function listCommits(
   const findAge = (text: string): number => {
     if (!isSet(application)) return branch.findAge(text) ?? Infinity;
     const [, step, revision = text] = /^(\d+)\/(.+)$/.exec(text) ?? [];
-    // The step may have started the rollback by now, so its last entry can be another one.
+    // The step may have started the rollback by now, so its last entry can be that one.
     const { sources } =
-      application.status?.history?.findLast((one) => one.step === Number(step) && one.revision === revision) ?? {};
+      application.status?.history?.findLast((one) =>
+        one.step === Number(step) && one.revision === revision && ["Promotion", "Pin"].includes(one.trigger)
+      ) ?? {};
     return sources
       ? Math.min(...sources.map((source) => branch.findAge(source.revision) ?? Infinity))
       : changes.findRevisionAge(application, revision);

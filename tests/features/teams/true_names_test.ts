@@ -1,9 +1,19 @@
 /** A commit is named only for what it has changed, and only where it has arrived. */
 import assert from "node:assert/strict";
-import { APPROVAL, testIncident, version } from "../incidents/on_call.ts";
+import { getRevision, listSetVersions, summarizeRevision } from "../../../shared/api/state/mod.ts";
+import type { SimulatedFleet } from "../../harness/simulated_fleet.ts";
+import { APPROVAL, type OnCall, ROLLBACK, testIncident, UNPIN, version } from "../incidents/on_call.ts";
 import { folder, inOwnNamespace, testShop } from "./shop.ts";
 
 const short = (commit: string): string => commit.slice(0, 7);
+
+/** Returns the three newest versions of a set, each with the steps that have it. */
+async function listVersions(fleet: SimulatedFleet, name: string): Promise<string[]> {
+  const set = await fleet.getSet(name);
+  return listSetVersions(set).slice(0, 3).map(({ revision, place, steps }) =>
+    `${summarizeRevision(set, revision.revision, place).version} ${steps.map(({ step }) => step)}`
+  );
+}
 
 testShop("a commit is not blamed for a new application whose path does not exist yet", {}, async (shop, fleet) => {
   const [unrelated] = await shop.push(folder("cart", "2"));
@@ -24,19 +34,72 @@ testShop("a commit is not blamed for a new application whose path does not exist
   assert.equal(await list(own), "blog: Deployed, news: Deployed");
   await shop.expectStatus(unrelated, "success");
   assert.equal(await list(between), "pay: Deployed");
+
+  assert.deepEqual(await listVersions(fleet, "news"), [`${short(own!)} 1`]);
+  await shop.push(folder("pay", "3"));
+  await fleet.until(() => shop.run("status blog"), /^Unchanged up to: /m);
+  assert.match(await shop.run("status blog"), RegExp(`^Revision: +main@sha1:${own}$`, "m"));
+  assert.match(await shop.run("get releases blog"), RegExp(`sha1:${short(own!)}`));
+  assert.doesNotMatch(JSON.parse(await shop.run("status blog -o json")).revision, RegExp(own!));
 });
 
-testIncident("a revert does not rename what a later step runs", { prod: APPROVAL }, async (team, fleet) => {
-  const running = short(await team.ship(version("2")));
+/** Checks that each step and its Release are named after these commits. */
+async function expectNames(team: OnCall, ...commits: string[]): Promise<void> {
+  const steps = await team.run("status releaseset/web");
+  const releases = await team.run("get releases");
+  for (const [index, commit] of commits.map(short).entries()) {
+    assert.match(steps, RegExp(`^${index + 1} .* ${commit}$`, "m"));
+    assert.match(releases, RegExp(`^web-c${index + 1} .*sha1:${commit}`, "m"));
+  }
+}
+
+const GATED = { staging: { soak: "2s" }, prod: APPROVAL };
+
+testIncident("a step and its Release have one name in every order of a revert", GATED, async (team, fleet) => {
+  const first = await team.ship(version("2"));
+  // The change fails in staging, and never reaches production.
   await team.push(version("broken"));
   await fleet.run(40);
-  const revert = short(await team.push(version("2")));
-  const steps = RegExp(`^1 staging .* ${revert}\\n2 prod .* ${running}$`, "m");
-  assert.match(await team.run("status releaseset/web"), steps);
+  await team.push(version("2"));
   await team.expectState(/^Succeeded/);
-  assert.match(await team.run("status releaseset/web"), steps);
+  await expectNames(team, first, first);
   assert.match(
-    await team.run("rollback releaseset/web --step prod"),
-    RegExp(`changes from \\w+ \\(${running}\\) to .*\\n.*\\n +Undoes: +${running}\\n(?! +\\w{7}\\n)`),
+    await team.run("rollback releaseset/web --step prod --dry-run"),
+    RegExp(`changes from \\w+ \\(${short(first)}\\) to .*\\n.*\\n +Undoes: +${short(first)}\\n(?! +\\w{7}\\n)`),
   );
+
+  // The revert is rolled out in staging, and production is rolled back.
+  const bad = await team.ship(version("3"));
+  await team.stage(version("2"));
+  await expectNames(team, first, bad);
+  assert.match(await team.run(ROLLBACK), RegExp(`to \\w+ \\(${short(first)}\\)\\n.*\\n +Undoes: +${short(bad)}\\n`));
+  assert.match(await team.run("status releaseset/web"), RegExp(`Pin: +\\w+ \\(${short(first)}\\)`));
+  await team.run(UNPIN);
+  await team.expectState(/^Succeeded/);
+  await expectNames(team, first, first);
+  await team.expect("2 2");
+});
+
+testIncident(
+  "a step that first gets a version through a revert has the name of its Release",
+  GATED,
+  async (team, fleet) => {
+    const staged = await team.stage(version("2"));
+    const third = await team.stage(version("3"));
+    const revert = await team.ship(version("2"));
+    await expectNames(team, staged, staged);
+    assert.deepEqual(await listVersions(fleet, "web"), [
+      `${short(revert)} `,
+      `${short(third)} `,
+      `${short(staged)} 1,2`,
+    ]);
+  },
+);
+
+testIncident("a revert names a version that the set no longer retains", GATED, async (team, fleet) => {
+  await team.ship(version("2"));
+  const id = (await fleet.getSet("web")).status!.revision;
+  for (let tag = 3; getRevision(await fleet.getSet("web"), id)?.renderRef; tag++) await team.ship(version(`${tag}`));
+  const revert = await team.ship(version("2"));
+  await expectNames(team, revert, revert);
 });

@@ -145,13 +145,30 @@ export function listShownSources(revision: SetRevisionStatus | undefined): NonNu
   return [revision?.specSource ?? [], revision?.sources ?? []].flat().map(withChangingCommit);
 }
 
-/** @param recorded the `sources` of a history entry, which precede a revert */
+/** `Deployed` stands for a revision that a step has or returns to. */
+export type RevisionPlace = "Deployed" | SetHistoryEntry | undefined;
+
+/**
+ * Returns the sources that name a revision. What is deployed has the name of the commit that it is rendered from, which a
+ * revert does not change. What waits, is promoted or fails has the name of the commit that has brought it.
+ */
+export function listNamingSources(
+  set: Pick<ReleaseSet, "status">,
+  id: string | undefined,
+  place?: RevisionPlace,
+): NonNullable<SetRevisionStatus["sources"]> {
+  const revision = getRevision(set, id);
+  const entry = place === "Deployed" ? undefined : place;
+  const original = place && entry?.trigger !== "Promotion" ? revision?.original : undefined;
+  return original?.sources ?? entry?.sources ?? listShownSources(revision);
+}
+
 export function summarizeRevision(
   set: Pick<ReleaseSet, "status">,
   id: string | undefined,
-  recorded?: SetRevisionStatus["sources"],
+  place?: RevisionPlace,
 ): RevisionSummary {
-  const sources = recorded ?? listShownSources(getRevision(set, id));
+  const sources = listNamingSources(set, id, place);
   const versions = sources.flatMap(({ kind, artifact, reference = "", revision }) => {
     if (revision && parseImageReference(reference)) return `${artifact}:${shortenRevisions(removeImageName(revision))}`;
     const [, name, hash] = /^(?:(.*)@)?sha\d+:([0-9a-f]+)$/.exec(revision ?? "") ?? [];
@@ -161,30 +178,18 @@ export function summarizeRevision(
   return { version: [...new Set(versions)].join(", "), subject, author };
 }
 
-/**
- * Returns the history entry with which a step got its revision, if a revert has given that revision other sources since.
- * The step keeps the entry's name, as its Releases do, because it has deployed none of the later commits.
- */
-export function findEntryBeforeRevert(
-  set: Pick<ReleaseSet, "status">,
-  status: Pick<StepStatus, "step" | "revision"> | undefined,
-): SetHistoryEntry | undefined {
-  const entry = set.status?.history?.findLast(({ step }) => step === status?.step);
-  return entry?.sources && entry.revision === status?.revision ? entry : undefined;
-}
-
-/** Returns the start of a range of commits for what a step runs: the ID of its revision, or `STEP/ID` before a revert. */
-export function formatRangeStart(set: Pick<ReleaseSet, "status">, status: StepStatus | undefined): string | undefined {
-  return findEntryBeforeRevert(set, status) ? `${status!.step}/${status!.revision}` : status?.revision;
+/** Returns an end of a range of commits: the commit with which the step got the revision, if it ever did. */
+export function formatRangeEnd(step: number, id: string): string {
+  return `${step}/${id}`;
 }
 
 /** Returns a text such as `3c1f0a9b2d4e (4f2a9c1 "Fix the cart" by Ann)`. */
 export function describeRevision(
   set: Pick<ReleaseSet, "status">,
   id: string,
-  recorded?: SetRevisionStatus["sources"],
+  place?: RevisionPlace,
 ): string {
-  const { version, subject, author } = summarizeRevision(set, id, recorded);
+  const { version, subject, author } = summarizeRevision(set, id, place);
   const details = [version, subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
   return details ? `${id} (${details})` : id;
 }

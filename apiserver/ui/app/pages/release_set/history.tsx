@@ -30,7 +30,7 @@ export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[
       width: "16%",
       cell: (entry) => <bdi>{formatStepName(set, entry)}</bdi>,
     },
-    { title: "Version", cell: (entry) => <Revision set={set} id={entry.revision} step={entry.step} entry={entry} /> },
+    { title: "Version", cell: (entry) => <Revision set={set} id={entry.revision} step={entry.step} place={entry} /> },
     {
       title: "Result",
       sortBy: ({ result }) => result,

@@ -1,12 +1,6 @@
 /** The first tab of a ReleaseSet: its pipeline, revisions, problems and strategy. @module */
 import type { JSX } from "preact";
-import type {
-  ReleaseSet,
-  ReleaseSetStatus,
-  SetHistoryEntry,
-  SetRevisionStatus,
-  StepStatus,
-} from "../../../../../shared/api/mod.ts";
+import type { ReleaseSet, ReleaseSetStatus, StepStatus } from "../../../../../shared/api/mod.ts";
 import { Badge, type Column, Table, type Tone } from "../../components/mod.ts";
 import { Conditions } from "../common/conditions.tsx";
 import { formatMessage, formatReason } from "../common/format.ts";
@@ -16,9 +10,10 @@ import { Time } from "../../components/time.tsx";
 import { CLUSTER_STATES, ClusterBar } from "./cluster_bar.tsx";
 import type { SetAction } from "./set_action.ts";
 import {
-  findEntryBeforeRevert,
+  listSetVersions,
   listShownSteps,
   readSetHeadline,
+  type SetVersion,
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
 import { withQuery } from "../../router.ts";
@@ -149,47 +144,25 @@ function Headline({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): 
 /** An older revision is shown only while a step has it. */
 const RECENT = 4;
 
-interface Card {
-  revision: SetRevisionStatus;
-  entry?: SetHistoryEntry;
-  positions: [Tone, string][];
-}
-
 function RevisionStrip({ set }: { set: ReleaseSet }): JSX.Element | null {
   const steps = listShownSteps(set);
-  const revisions = set.status?.revisions ?? [];
-  // A step that got a revision before a revert appears under the commit that it has deployed.
-  const shown = revisions.map((revision): Card => ({
-    revision,
-    positions: steps.flatMap((step) =>
-      locate(set, revision, findEntryBeforeRevert(set, step) ? { ...step, revision: undefined } : step)
-    ),
+  const shown = listSetVersions(set).map((version) => ({
+    ...version,
+    positions: steps.flatMap((step) => locate(set, version, step)),
   })).filter(({ positions }, index) => index < RECENT || positions.length > 0);
-  const earlier = Map.groupBy(
-    steps.filter((step) => findEntryBeforeRevert(set, step)),
-    (step) => JSON.stringify([step.revision, findEntryBeforeRevert(set, step)!.sources]),
-  );
-  for (const own of earlier.values()) {
-    const entry = findEntryBeforeRevert(set, own[0])!;
-    const revision = revisions.find((one) => one.revision === entry.revision);
-    if (!revision) continue;
-    const positions = own.flatMap((step) => locate(set, revision, { ...step, nextRevision: undefined }));
-    const index = shown.findLastIndex((card) => card.revision.createdAt > entry.startedAt && !card.entry);
-    shown.splice(index + 1, 0, { revision, entry, positions });
-  }
   if (shown.length === 0) return null;
   return (
     <Section title="Versions">
       <ol class="revision-strip">
-        {shown.map(({ revision, entry, positions }) => (
-          <li key={`${revision.revision} ${entry?.step}`} class={positions.length === 0 ? "unused" : undefined}>
-            <Revision set={set} id={revision.revision} entry={entry} />
+        {shown.map(({ revision, place, time, positions }) => (
+          <li key={`${revision.revision} ${time}`} class={positions.length === 0 ? "unused" : undefined}>
+            <Revision set={set} id={revision.revision} place={place} />
             <div class="positions">
               {positions.map(([tone, text], i) => <Badge key={i} tone={tone}>{text}</Badge>)}
             </div>
             <div class="muted small">
-              <Time at={entry?.startedAt ?? revision.createdAt} />
-              {entry
+              <Time at={time} />
+              {place
                 ? ` · restored by ${summarizeRevision(set, revision.revision).version}`
                 : ` · passed ${Math.min(revision.passedSteps, steps.length)} of ${steps.length}`}
             </div>
@@ -200,10 +173,14 @@ function RevisionStrip({ set }: { set: ReleaseSet }): JSX.Element | null {
   );
 }
 
-function locate(set: ReleaseSet, { revision }: SetRevisionStatus, step: StepStatus): [Tone, string][] {
+function locate(
+  set: ReleaseSet,
+  { revision: { revision }, place, steps }: SetVersion,
+  step: StepStatus,
+): [Tone, string][] {
   const name = formatStepName(set, step);
-  if (revision === step.nextRevision) return [[getStepTone(step), `Waits for ${name}`]];
-  if (revision !== step.revision) return revision === step.failedRevision ? [["bad", `Failed in ${name}`]] : [];
+  if (!place && revision === step.nextRevision) return [[getStepTone(step), `Waits for ${name}`]];
+  if (!steps.includes(step)) return !place && revision === step.failedRevision ? [["bad", `Failed in ${name}`]] : [];
   if (step.trigger === "Pin") return [[getStepTone(step), `Pinned in ${name}`]];
   const result = set.status?.history?.findLast((entry) => entry.step === step.step && entry.revision === revision)
     ?.result;

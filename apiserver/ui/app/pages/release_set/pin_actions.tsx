@@ -7,7 +7,7 @@ import {
   describeStep,
   findRolledBackRevision,
   findStoppedChange,
-  formatRangeStart,
+  formatRangeEnd,
   formatRollbackOrigin,
   getRevision,
   isNewerRevision,
@@ -97,7 +97,10 @@ function pin(set: ReleaseSet, { step, revision: current }: StepStatus): SetActio
       Version
       <select name="revision">
         {[initial, ...retained.filter((id) => id !== initial)].map((id) => (
-          <option key={id} value={id}>{id === current ? "Current: " : ""}{describeVersion(set, id)}</option>
+          <option key={id} value={id}>
+            {id === current ? "Current: " : ""}
+            {describeVersion(set, id, id === current ? "Deployed" : undefined)}
+          </option>
         ))}
       </select>
     </label>
@@ -179,7 +182,7 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
       <Fields
         values={{
           From: isChange && revision && <Revision set={set} id={revision} current={status} />,
-          [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} step={step} />,
+          [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} step={step} place="Deployed" />,
         }}
       />
       {isChange && revision && (
@@ -187,8 +190,8 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
           resource={RELEASE_SETS}
           owner={set.metadata}
           repository={findRepository(set, to)}
-          from={formatRangeStart(set, status)}
-          to={to}
+          from={formatRangeEnd(step, revision)}
+          to={formatRangeEnd(step, to)}
         />
       )}
     </div>

@@ -1,12 +1,13 @@
 /** Identifies a revision of a ReleaseSet by its commit or version. @module */
 import { Fragment, type JSX } from "preact";
-import type { ReleaseSet, SetHistoryEntry, StepStatus } from "../../../../../shared/api/mod.ts";
+import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
-  findEntryBeforeRevert,
   getRevision,
+  listNamingSources,
   listShownSources,
   listStepVersions,
   readRunningVersions,
+  type RevisionPlace,
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
 import { formatVersion } from "../common/format.ts";
@@ -30,16 +31,16 @@ interface RevisionProps {
   step?: number;
   /** Lists those that run in this step. */
   current?: StepStatus;
-  /** An entry has its own sources if a revert has since given the revision another commit. */
-  entry?: SetHistoryEntry | undefined;
+  /** Decides which commit names a revision that a revert has repeated. */
+  place?: RevisionPlace;
 }
 
 export function Revision(
-  { set, id, step = 0, current, entry = findEntryBeforeRevert(set, current) }: RevisionProps,
+  { set, id, step = 0, current, place = current && "Deployed" }: RevisionProps,
 ): JSX.Element {
   const { namespace = "" } = set.metadata;
-  const { subject, author } = summarizeRevision(set, id, entry?.sources);
-  const named = (entry?.sources ?? listShownSources(getRevision(set, id))).filter(({ revision }) => revision);
+  const { subject, author } = summarizeRevision(set, id, place);
+  const named = listNamingSources(set, id, place).filter(({ revision }) => revision);
   // Several sources can be at one commit.
   const sources = [...new Map(named.map((source) => [formatVersion(source.revision!), source]))];
   const details = [author && `by ${author}`, needsRevisionId(set, id) && `revision ${id}`].filter(Boolean).join(" · ");

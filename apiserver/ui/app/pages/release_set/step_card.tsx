@@ -117,7 +117,7 @@ function StepWait({ set, step, releases }: StepProps & { releases: ReleasesByClu
           <p class="message">{step.tolerated}</p>
         </div>
       )}
-      {message && <StepMessage set={set} step={step} text={rewordMessage(set, message)} />}
+      {message && <StepMessage set={set} step={step} text={rewordMessage(set, message, step)} />}
       {state === "Progressing" && (releases
         ? (
           <Progress tone={tone} done={ready} total={total}>

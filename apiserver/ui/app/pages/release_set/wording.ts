@@ -1,6 +1,11 @@
 /** Puts the messages and revisions of a ReleaseSet into the words of its page. @module */
-import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
-import { getRevision, nameRevision, summarizeRevision } from "../../../../../shared/api/state/mod.ts";
+import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import {
+  getRevision,
+  nameRevision,
+  type RevisionPlace,
+  summarizeRevision,
+} from "../../../../../shared/api/state/mod.ts";
 import { formatMessage } from "../common/format.ts";
 import { renameRevisions } from "../common/phrases.ts";
 
@@ -14,14 +19,16 @@ export function needsRevisionId(set: ReleaseSet, id: string): boolean {
 }
 
 /** Returns a text such as `4f2a9c1 "Fix the cart" by Ann`. */
-export function describeVersion(set: ReleaseSet, id: string): string {
+export function describeVersion(set: ReleaseSet, id: string, place?: RevisionPlace): string {
   const isShared = summarizeRevision(set, id).version !== "" && needsRevisionId(set, id);
-  return nameRevision(set, id) + (isShared ? ` (revision ${id})` : "");
+  return nameRevision(set, id, place) + (isShared ? ` (revision ${id})` : "");
 }
 
 /** Replaces the commands, field paths, timestamps and revision IDs in a message of the set. */
-export function rewordMessage(set: ReleaseSet, message: string): string {
+export function rewordMessage(set: ReleaseSet, message: string, step?: StepStatus): string {
   const rename = (id: string): string | undefined =>
-    getRevision(set, id) && !needsRevisionId(set, id) ? summarizeRevision(set, id).version : undefined;
+    getRevision(set, id) && !needsRevisionId(set, id)
+      ? summarizeRevision(set, id, id === step?.revision ? "Deployed" : undefined).version
+      : undefined;
   return renameRevisions(formatMessage(message, true), rename);
 }
