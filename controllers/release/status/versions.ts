@@ -5,7 +5,7 @@
  */
 import { type Release, type ReleaseStatus, type ReleaseVersion, rendersSecrets } from "../../../shared/api/mod.ts";
 import { listImages } from "../../../shared/api/preview/mod.ts";
-import { parseChart, shortenImage } from "../../../shared/api/state/mod.ts";
+import { MAX_STEP_VERSIONS, parseChart, shortenImage } from "../../../shared/api/state/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { describePublicImages, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -25,9 +25,9 @@ export function recordAppliedVersion(
   rendered: Rendered,
   objects: readonly Unstructured[],
 ): void {
-  const version = describeVersion(release, rendered, objects);
   // A replaced cluster runs nothing yet.
   const running = status.renderRef === undefined ? undefined : status.versions?.running;
+  const version = putChangesFirst(describeVersion(release, rendered, objects), running);
   status.versions = isVerified(status, release)
     ? { running: version }
     : { ...running && { running }, rollout: version };
@@ -36,6 +36,14 @@ export function recordAppliedVersion(
   const isOld = (image: string): number => Number(running?.images?.includes(image) ?? false);
   const images = version.images.toSorted((a, b) => isOld(a) - isOld(b)).map(shortenImage);
   status.history = status.history!.with(-1, { ...entry, versions: [...new Set(images)].slice(0, MAX_HISTORY_IMAGES) });
+}
+
+/** Orders a long list of images by their last change, because a set and a summary keep only its start. */
+function putChangesFirst(version: ReleaseVersion, running: ReleaseVersion | undefined): ReleaseVersion {
+  const { images = [] } = version;
+  if (images.length < MAX_STEP_VERSIONS) return version;
+  const before = running?.images ?? [];
+  return { ...version, images: images.toSorted((a, b) => before.indexOf(a) - before.indexOf(b)) };
 }
 
 /** Moves `status.versions.rollout` to `status.versions.running` when the rollout succeeds. Stopping the Release reverses that. */

@@ -82,7 +82,9 @@ export function addRevision(
   progress: Progress,
   { revision, renderRef, sources, specSource, now }: NewRevision,
 ): void {
-  const described = limitSources(sources).map((source) => {
+  const isKnown = (source: Sources[number]): boolean =>
+    set.status?.sources?.some((one) => isSameImage(one, source) && one.revision === source.revision) ?? false;
+  const described = limitSources(sources, (source) => !isKnown(source)).map((source) => {
     const key = `${source.namespace ?? set.metadata.namespace}/${source.name}`;
     const artifact = source.kind === "GitRepository" ? repositories.get(key)?.status?.artifact : undefined;
     return artifact?.commit && artifact.revision === source.revision ? { ...source, commit: artifact.commit } : source;
@@ -112,10 +114,17 @@ export function addRevision(
   progress.revisions = [added, ...progress.revisions.filter((other) => other !== before)];
 }
 
-function limitSources(sources: Sources): Sources {
+function isSameImage(a: Sources[number], b: Sources[number]): boolean {
+  return a.name === b.name && a.artifact === b.artifact && a.reference === b.reference;
+}
+
+/** @param isPreferred selects the images that come first if not all fit */
+function limitSources(sources: Sources, isPreferred: (image: Sources[number]) => boolean): Sources {
+  const images = sources.filter(isImage);
+  if (images.length > MAX_IMAGES) images.sort((a, b) => Number(isPreferred(b)) - Number(isPreferred(a)));
   return [
     ...sources.filter((source) => !isImage(source)).slice(0, MAX_SOURCES),
-    ...sources.filter(isImage).slice(0, MAX_IMAGES),
+    ...images.slice(0, MAX_IMAGES),
   ];
 }
 
@@ -125,7 +134,11 @@ function limitSources(sources: Sources): Sources {
  */
 export function noteSources(revision: SetRevisionStatus, sources: Sources): void {
   const known = [...revision.sources?.map((source) => source.revision) ?? [], ...revision.equalSourceRevisions ?? []];
-  const added = limitSources(sources).flatMap((source) => source.revision ?? []).filter((r) => !known.includes(r));
+  const isListed = (image: Sources[number]): boolean =>
+    revision.sources?.some((one) => isSameImage(one, image)) ?? false;
+  const added = limitSources(sources, isListed).flatMap((source) => source.revision ?? []).filter((r) =>
+    !known.includes(r)
+  );
   if (added.length === 0) return;
   revision.equalSourceRevisions = [...revision.equalSourceRevisions ?? [], ...added].slice(-MAX_EQUAL_REVISIONS);
 }

@@ -33,19 +33,28 @@ export function withRunningVersions(
   const merge = (lists: string[][]): string[] => {
     const counts = Map.groupBy(lists.flat(), (item) => item);
     // What only some of the clusters run must not be cut off.
-    return [...counts].sort(([, a], [, b]) => a.length - b.length).slice(0, MAX_STEP_VERSIONS).map(([item]) => item);
+    return [...counts].sort(([, a], [, b]) => a.length - b.length).map(([item]) => item);
   };
   return steps.map(({ versions: _, ...status }) => {
-    const own = (byStep.get(status.step) ?? []).flatMap(({ live }) =>
-      live ? changes.getOrInsertComputed(live, () => readChange(live, listVersionItems)) : []
-    );
-    const running = merge(own.map(({ running }) => running));
+    const releases = (byStep.get(status.step) ?? []).flatMap(({ live }) => live ?? []);
+    const own = releases.map((live) => changes.getOrInsertComputed(live, () => readChange(live, listVersionItems)));
+    const all = merge(own.map(({ running }) => running));
     const rollouts = own.flatMap(({ rollout }) => rollout ?? []);
     const phase = (["failed", "rolling out", "stopped"] as const).find((one) =>
       rollouts.some(({ phase }) => phase === one)
     );
-    const rollout = phase && { items: merge(rollouts.map(({ items }) => items)), phase };
-    return running.length > 0 || rollout ? { ...status, versions: { running, ...rollout && { rollout } } } : status;
+    const next = merge(rollouts.map(({ items }) => items));
+    const rollout = phase && { items: next.slice(0, MAX_STEP_VERSIONS), phase };
+    // What a rollout replaces must not be cut off either.
+    if (all.length > MAX_STEP_VERSIONS) all.sort((a, b) => Number(next.includes(a)) - Number(next.includes(b)));
+    const running = all.slice(0, MAX_STEP_VERSIONS);
+    const unlisted = releases.reduce(
+      (max, { status }) => Math.max(max, status?.versions?.running?.omittedImages ?? 0),
+      0,
+    );
+    const omitted = all.length - running.length + unlisted;
+    const versions = { running, ...omitted > 0 && { omitted }, ...rollout && { rollout } };
+    return running.length > 0 || rollout ? { ...status, versions } : status;
   });
 }
 

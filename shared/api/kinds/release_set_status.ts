@@ -41,7 +41,9 @@ const revision = z.object({
     "Whether the steps were edited since, or the parent could not render it. Only a pin or rollback deploys it.",
   ),
   renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
-  sources: atomicList(committedSource).optional().describe("The revisions of its first 5 sources and 10 images."),
+  sources: atomicList(committedSource).optional().describe(
+    "The revisions of its first 5 sources and of 10 images, including those that changed.",
+  ),
   specSource: committedSource.optional().describe(
     "The commit with which a parent Release changed the set or its values, unless the set follows that repository.",
   ),
@@ -149,9 +151,12 @@ const step = z.object({
     previewRef: z.string().optional().describe("Name of the Render that lists the previews of the Releases to create."),
   }).optional().describe("The changes that the step's clusters are waiting for, if there are any."),
   versions: z.object({
-    running: atomicList(z.string()).describe("The first 10 charts and images that run, without their registries."),
+    running: atomicList(z.string()).describe(
+      "Up to 10 charts and images that run, without their registries. Those that changed last come first.",
+    ),
+    omitted: int(1).optional().describe("Number of further ones that run."),
     rollout: z.object({
-      items: atomicList(z.string()).describe("The first 10 charts and images of that rollout."),
+      items: atomicList(z.string()).describe("Up to 10 charts and images of that rollout."),
       phase: z.enum(["rolling out", "failed", "stopped"]).describe("Why they do not count as running."),
     }).optional().describe("Set while a Release's latest rollout has another version than the one that runs."),
   }).optional().describe("Summarizes status.versions of the step's Releases. A set with spec.items has none."),

@@ -47,7 +47,7 @@ const version = z.object({
   renderRef: z.string().describe("Name of the Render that this version describes."),
   chart,
   images: atomicList(z.string()).optional().describe(
-    "The first 20 container images, with mutations applied and without those of hooks. A part that may come from a Secret is [redacted].",
+    "The first 50 container images, with mutations applied and without those of hooks. Of 10 or more, those that changed last come first. A part that may come from a Secret is [redacted].",
   ),
   omittedImages: int(1).optional().describe("Number of further images."),
 });

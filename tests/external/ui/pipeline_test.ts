@@ -126,7 +126,7 @@ Deno.test("an approver finds, approves and rolls back a step of a long pipeline,
   await production.getByRole("button", { name: "Approve" }).press("Enter");
   await confirm(page, "Approve");
   await untilTag(PRODUCTION, "2");
-  for (const text of ["Done", "6 ready", commit.slice(0, 7), APPROVER, "At least 8 more"]) {
+  for (const text of ["Done", "6 ready", commit.slice(0, 7), APPROVER, "38 more"]) {
     await viewed.getByText(text, { exact: true }).waitFor();
   }
   assert.equal(await pipeline.getByRole("button").count(), 0);

@@ -1,6 +1,7 @@
 /** `status.versions` and the columns that show it, on a simulated cluster in virtual time. */
 import assert from "node:assert/strict";
 import { API_VERSION, type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { formatRunningVersions, listStepVersions } from "../../../shared/api/state/mod.ts";
 import { Simulation } from "../../harness/simulation.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { deployment, namespace } from "../../harness/manifests.ts";
@@ -12,6 +13,7 @@ import {
   SPEC as DEFAULT_SPEC,
   startWithRelease,
 } from "../../harness/simulated_release.ts";
+import { APPROVED_PROD, CANARY, Incident } from "../promotion/incident.ts";
 
 const SPEC = { ...DEFAULT_SPEC, timeout: "30s" };
 
@@ -97,17 +99,38 @@ Deno.test("a stopped or retired Release has no running version, and an observing
 
 Deno.test("an automatic rollback returns to the earlier version, and the list of images is bounded", async () => {
   const many = Object.fromEntries(
-    Array.from({ length: 22 }, (_, i) => [`x${i}`, deployment(`x${i}`, { image: `x${i}:1` })]),
+    Array.from({ length: 52 }, (_, i) => [`x${i}`, deployment(`x${i}`, { image: `x${i}:1` })]),
   );
   await using simulation = await startWithRelease({ ...web("1.1"), ...many }, {
     ...SPEC,
     remediation: { rollback: true },
   });
   await simulation.push(files({ ...web("broken"), ...many }));
-  assert.match(String(await readCell(simulation)), /^web:1\.1,x\d+:1,x\d+:1,\+20$/);
+  assert.match(String(await readCell(simulation)), /^web:1\.1,x\d+:1,x\d+:1,\+50$/);
   const { versions, history } = (await getRelease(simulation)).status!;
   assert.equal(history!.at(-1)!.action, "Rollback");
-  assert.deepEqual([versions!.running!.images!.length, versions!.running!.omittedImages], [20, 3]);
+  assert.deepEqual([versions!.running!.images!.length, versions!.running!.omittedImages], [50, 3]);
+});
+
+Deno.test("a step with more images than it records has those that changed first, and counts the others", async () => {
+  await using incident = await Incident.start({ steps: [CANARY, APPROVED_PROD] });
+  async function commit(tags: Record<number, string>): Promise<string> {
+    const containers = Array.from({ length: 24 }, (_, i) => `{name: c${i}, image: "s${i}:${tags[i] ?? 1}"}`);
+    const manifest = deployment("web", { namespace: "default" })
+      .replace(/containers: .*\]/, `containers: [${containers}]`);
+    await incident.commitFiles({ "a/web.yaml": manifest });
+    await incident.system.advance(150);
+    const set = await incident.system.read();
+    return formatRunningVersions(set, set.status!.steps![0]!);
+  }
+  await commit({});
+  assert.match(await commit({ 23: "2" }), /^s23:2, /);
+  assert.match(await commit({ 23: "2", 11: "2" }), /^s11:2, s23:2, /);
+  const set = await incident.system.read();
+  const { revision, versions } = set.status!.steps![0]!;
+  assert.equal(listStepVersions(set, 1, revision)[0], "s11:2");
+  assert.deepEqual([versions!.running.length, versions!.omitted], [10, 14]);
+  assert.match(await commit({ 23: "2", 11: "2", 15: "broken" }), /^s15:1, .* -> s15:broken \(failed\)$/);
 });
 
 /** Helm runs in real time, so an idle simulation may still be rendering. */

@@ -1,5 +1,11 @@
 /** Compares the versions of one application across its clusters, and names each by what sets it apart. @module */
-import { parseChart, parseVersionChange, type RolloutPhase, shortenImage } from "../../../../shared/api/state/mod.ts";
+import {
+  MAX_STEP_VERSIONS,
+  parseChart,
+  parseVersionChange,
+  type RolloutPhase,
+  shortenImage,
+} from "../../../../shared/api/state/mod.ts";
 import type { FleetRelease, Line } from "./model.ts";
 
 export interface ShownVersion {
@@ -39,6 +45,8 @@ function compare(releases: FleetRelease[]): RowVersions {
   const differing = names.filter((name) => all.some((tags) => tags.get(name) !== all[0]!.get(name)));
   const shown = differing.length > 0 ? differing : names.filter((name, index) => index === 0 || name === CHART);
   const hasCommonImage = names.some((name) => name !== CHART && all.every((tags) => tags.has(name)));
+  // A long list starts with the last change instead.
+  const main = names.length < MAX_STEP_VERSIONS ? names[0] : undefined;
   function toLabel(tags: Tags): string {
     const own = shown.filter((name) => tags.has(name));
     if (own.length === 0 && tags.size > 0 && hasCommonImage) {
@@ -48,7 +56,7 @@ function compare(releases: FleetRelease[]): RowVersions {
       return `${tags.get(own[0]!)} (${own.length} images)`;
     }
     // The application's main image needs no name. A Release that lacks the differing images shows its own main one.
-    return own.map((name) => `${name === names[0] && own.length <= MAX_NAMED ? "" : name}${tags.get(name)}`).join(
+    return own.map((name) => `${name === main && own.length <= MAX_NAMED ? "" : name}${tags.get(name)}`).join(
       ", ",
     ) ||
       ([...tags][0]?.join("") ?? "");
@@ -88,8 +96,9 @@ function toTags(images: string[], [chart]: string[]): Tags {
   // An item such as `+3` counts omitted images.
   for (const image of images.filter((item) => !item.startsWith("+"))) {
     const [, name, tag] = /^([^:@]*):?(.*)$/.exec(shortenImage(image))!;
-    const earlier = tags.get(`${name}:`);
-    tags.set(`${name}:`, `${earlier ? `${earlier}, ` : ""}${tag || (name === "[redacted]" ? name : "latest")}`);
+    const earlier = tags.get(`${name}:`)?.split(", ") ?? [];
+    // The order of the images can differ between clusters.
+    tags.set(`${name}:`, [...earlier, tag || (name === "[redacted]" ? name : "latest")].sort().join(", "));
   }
   if (chart) tags.set(CHART, parseChart(chart)?.version ?? chart);
   return tags;

@@ -14,7 +14,7 @@ import { selectManagedObjects } from "../annotations/hooks.ts";
 /** Limits the size of `publicImageParts`. Further parts count as secret. */
 const MAX_PARTS = 128;
 /** Limits the size of a version. */
-const MAX_IMAGES = 20;
+const MAX_IMAGES = 50;
 const PART = /[^/:@]+/g;
 const WORD = /[\w+-]+(?:\.[\w+-]+)*/g;
 

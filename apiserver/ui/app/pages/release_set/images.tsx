@@ -4,10 +4,11 @@ import { MAX_STEP_VERSIONS, type VersionChange } from "../../../../../shared/api
 
 const SHOWN = 2;
 
-export function Images({ running, rollout }: VersionChange): JSX.Element {
+/** @param omitted the number of running items that the status does not record, if it is known */
+export function Images({ running, rollout, omitted }: VersionChange & { omitted?: number | undefined }): JSX.Element {
   return (
     <>
-      <ImageList items={running} />
+      <ImageList items={running} omitted={omitted} />
       {rollout && (
         <>
           <div class="muted small capitalized">{rollout.phase}:</div>
@@ -18,7 +19,7 @@ export function Images({ running, rollout }: VersionChange): JSX.Element {
   );
 }
 
-function ImageList({ items }: { items: string[] }): JSX.Element {
+function ImageList({ items, omitted = 0 }: { items: string[]; omitted?: number | undefined }): JSX.Element {
   const lines = items.map((item) => <code key={item} class="step-image">{item}</code>);
   if (items.length <= SHOWN + 1) return <>{lines}</>;
   const isCapped = items.length >= MAX_STEP_VERSIONS;
@@ -26,10 +27,13 @@ function ImageList({ items }: { items: string[] }): JSX.Element {
     <>
       {lines.slice(0, SHOWN)}
       <details class="fold">
-        <summary>{isCapped && "At least "}{items.length - SHOWN} more</summary>
+        <summary>{isCapped && !omitted && "At least "}{items.length + omitted - SHOWN} more</summary>
         {lines.slice(SHOWN)}
         {isCapped && (
-          <p class="muted">Only {items.length} are recorded. An approval or a rollback lists all that it changes.</p>
+          <p class="muted">
+            {omitted ? `The other ${omitted} are not recorded here.` : `Only ${items.length} are recorded.`}{" "}
+            An approval or a rollback lists all that it changes.
+          </p>
         )}
       </details>
     </>

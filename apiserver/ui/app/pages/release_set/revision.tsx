@@ -60,7 +60,10 @@ export function Revision(
         <bdi>{subject}</bdi>
       </div>
       {details && <bdi class="muted small">{details}</bdi>}
-      <Images {...current ? readRunningVersions(set, current) : { running: listStepVersions(set, step, id) }} />
+      <Images
+        {...current ? readRunningVersions(set, current) : { running: listStepVersions(set, step, id) }}
+        omitted={current?.versions?.omitted}
+      />
     </div>
   );
 }
