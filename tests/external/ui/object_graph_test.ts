@@ -100,6 +100,29 @@ Deno.test("the graph shows what goes wrong, and leads to its log and its diff", 
     assert.ok(await page.getByRole("treeitem").count() < 40, "cards outside the viewport are rendered");
   });
 
+  await step("the neighbors of the selected card stay beside its details on a laptop", async () => {
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await page.goto(new URL("?tab=objects", page.url()).href);
+    const chain = ["Deployment", "ReplicaSet", "Pod"].map((kind) =>
+      card(new RegExp(`^${kind} ${WORKER.slice(0, 50)}`))
+    );
+    for (const [index, selected] of chain.entries()) {
+      await selected.click();
+      await selected.and(page.getByRole("treeitem", { selected: true })).waitFor();
+      await eventually(async () => {
+        const area = (await graph.boundingBox())!;
+        for (const one of chain.slice(Math.max(0, index - 1), index + 2)) {
+          const { x, width } = (await one.boundingBox())!;
+          const visible = Math.min(x + width, area.x + area.width) - Math.max(x, area.x);
+          assert.ok(visible >= (one === selected ? width - 1 : 100), `${visible} px of ${one} are visible`);
+        }
+        return true;
+      });
+      if (index === 0) await checkAccessibility(page, "graph-laptop");
+    }
+    await page.setViewportSize({ width: 1440, height: 900 });
+  });
+
   await step("a link unfolds its object, and the filters apply to both views", async () => {
     await page.goto(new URL("?tab=objects&object=ConfigMap/apps/flags-60", page.url()).href);
     await page.getByRole("treeitem", { name: "flags-60", selected: true }).waitFor();

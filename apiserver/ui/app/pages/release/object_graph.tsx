@@ -39,6 +39,13 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
     element.scrollTop = Math.min(Math.max(element.scrollTop, bottom), x0);
     element.scrollLeft = Math.min(Math.max(element.scrollLeft, right), y0);
   }
+  /** Centers a card between its parent and its children, which the details leave little room for. */
+  function showNeighbors(card: PlacedCard | undefined): void {
+    if (!card) return;
+    const element = ref.current!;
+    element.scrollLeft = card.children ? card.y0 + PADDING - (element.clientWidth - CARD_WIDTH) / 2 : 0;
+    scrollTo(card);
+  }
   function moveTo(card: PlacedCard | null | undefined): void {
     if (!card) return;
     scrollTo(card);
@@ -47,8 +54,11 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
   const selectedCard = find(selected);
   // The first live objects move the selected card, and the details take space from the graph.
   const hasLiveCards = context.live.data !== undefined;
-  useLayoutEffect(() => moveTo(selectedCard), [selected, selectedCard !== undefined, hasLiveCards]);
-  useLayoutEffect(() => scrollTo(active), [viewport.width]);
+  useLayoutEffect(() => {
+    showNeighbors(selectedCard);
+    moveTo(selectedCard);
+  }, [selected, selectedCard !== undefined, hasLiveCards]);
+  useLayoutEffect(() => active === selectedCard ? showNeighbors(active) : scrollTo(active), [viewport.width]);
 
   function toggle({ data: { id, isExpanded } }: PlacedCard): void {
     if (isExpanded !== undefined) onExpand(id, !isExpanded);
