@@ -51,7 +51,7 @@ async function measureChange(page: Page, client: KubeClient, status: string): Pr
   const started = performance.now();
   const patch = { apiVersion: API_VERSION, kind: "Release", metadata, status: { conditions: [condition] } };
   await client.apply(RELEASES, patch as KubeObject, { fieldManager: "bench", force: true, subresource: "status" });
-  await waitFor(page, `[aria-label^="${LARGE_RELEASE}: Applied ${status}"]`);
+  await waitFor(page, `[aria-label^="${LARGE_RELEASE}: Apply ${status}"]`);
   return performance.now() - started;
 }
 

@@ -27,7 +27,7 @@ Deno.test("the Fleet page", (t) =>
       for (const app of ["api", "cart", "web"]) for (const c of ["east", "west"]) await putRelease(admin, app, c);
       await putRelease(admin, "cart", "east", { InSync: "Deployment cart differs" });
       await putRelease(admin, "web", "west", { Healthy: "<img src=x> crashed" });
-      await cell(page, "web-west: Applied True, InSync True, Healthy False, Rollout True").waitFor();
+      await cell(page, "web-west: Apply True, Sync True, Health False, Rollout True").waitFor();
       assert.deepEqual(await page.locator("tbody th a").allInnerTexts(), ["web", "cart", "api"]);
       assert.match(await page.locator("thead a").first().innerText(), /east/);
       await page.getByText("<img src=x> crashed").waitFor();
@@ -81,7 +81,7 @@ Deno.test("the Fleet page", (t) =>
       // 30 clusters fit, and adjacent cells with one version share a label.
       const running = { status: { versions: { running: version("1.2") } } };
       for (let i = 1; i <= 28; i++) await putRelease(admin, "shop", `prod-${i}`, {}, "default", running);
-      const { x, width } = (await cell(page, "shop-prod-28: Applied True").boundingBox())!;
+      const { x, width } = (await cell(page, "shop-prod-28: Apply True").boundingBox())!;
       assert.ok(x + width <= 1440, `the last cell ends at ${x + width} px`);
       assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.2", "shop:1.1"]);
       await checkAccessibility(page, "fleet-dense");
@@ -110,11 +110,11 @@ Deno.test("a user with access to one namespace chooses it and sees stale signals
     await checkAccessibility(page, "fleet-forbidden");
     await page.getByLabel("Namespace").fill("shop");
     await page.keyboard.press("Enter");
-    await cell(page, "web-east: Applied True, InSync True, Healthy True").waitFor();
+    await cell(page, "web-east: Apply True, Sync True, Health True").waitFor();
     assert.equal(new URL(page.url()).search, "?namespace=shop");
 
     await clock.advance(120_000);
-    await cell(page, "web-east: Applied Stale, InSync Stale, Healthy Stale, Rollout Stale").waitFor();
+    await cell(page, "web-east: Apply Stale, Sync Stale, Health Stale, Rollout Stale").waitFor();
     await page.getByText("Healthy is stale:").waitFor();
     await page.getByRole("button", { name: "0 Ready" }).waitFor();
     await checkAccessibility(page, "fleet-stale");

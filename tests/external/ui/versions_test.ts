@@ -89,7 +89,7 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
   await step("a commit to another directory does not rename the version", async () => {
     await open(`releases/${NS}/${NAME}`);
     await seeVersion(page.locator("dt:text-is('Unchanged up to') + dd"), readme);
-    for (const scope of [signals, region("Manifests"), region("Latest rollout")]) await seeVersion(scope, second);
+    for (const scope of [signals, region("Apply"), region("Latest rollout")]) await seeVersion(scope, second);
     await page.getByText("36 more images").press("Enter");
     await see(page, "example.com/shop/job-19:2.0");
     await checkPage("overview");
@@ -121,7 +121,7 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
   await step("a pause and a manual edit", async () => {
     await preview(page, "Pause", "Workloads keep running");
     await confirm(page, "Pause");
-    await region("Manifests").getByText("The Release is paused").waitFor();
+    await region("Apply").getByText("The Release is paused").waitFor();
     await target.patch(CONFIG_MAPS, settings, { type: "merge", body: { data: { tag: "edited" } } });
     await region("Needs attention").getByText("/data/tag").waitFor();
     await see(page, `Paused by ${USER}`);

@@ -7,6 +7,14 @@ export type Tone = "ok" | "bad" | "warn" | "progress" | "paused" | "unknown" | "
 /** The condition types that make up a Release's four signals. */
 export const SIGNALS = ["Applied", "InSync", "Healthy", "RolloutSucceeded"] as const;
 
+/** A title names the subject, because the badge next to it often has the name of the condition. */
+export const SIGNAL_TITLES: Readonly<Record<typeof SIGNALS[number], string>> = {
+  Applied: "Apply",
+  InSync: "Sync",
+  Healthy: "Health",
+  RolloutSucceeded: "Rollout",
+};
+
 export interface SignalCondition {
   status: string;
   reason?: string | undefined;

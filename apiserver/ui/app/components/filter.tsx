@@ -1,12 +1,8 @@
 /** The filters of lists, which keep their values in the URL. @module */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { GROUP } from "../api/resources.ts";
 import { useQuery } from "../router.ts";
-import type { Labels } from "../matcher.ts";
 
-/** Other labels are found with the search box. */
-const MAX_LABELS = 300;
 const collator = new Intl.Collator("en", { numeric: true });
 
 export interface FilterProps {
@@ -39,14 +35,4 @@ export function Filter({ name, all, options, format = (value) => value }: Filter
       {children}
     </select>
   );
-}
-
-/** Returns the labels that users have set, as KEY=VALUE. */
-export function listLabels(objects: Iterable<{ metadata: { labels?: Labels } }>): Set<string> {
-  const found = new Set<string>();
-  for (const { metadata: { labels = {} } } of objects) {
-    for (const key in labels) if (!key.startsWith(`${GROUP}/`)) found.add(`${key}=${labels[key]}`);
-    if (found.size >= MAX_LABELS) break;
-  }
-  return found;
 }

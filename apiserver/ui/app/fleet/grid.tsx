@@ -2,11 +2,21 @@
 import { SET_LABEL } from "./applications.ts";
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { Icon, NameLink, type Sortable, SortHeader, useSorted, useViewport, visibleRange } from "../components/mod.ts";
+import {
+  Icon,
+  NameLink,
+  SIGNAL_TITLES,
+  SIGNALS,
+  type Sortable,
+  SortHeader,
+  useSorted,
+  useViewport,
+  visibleRange,
+} from "../components/mod.ts";
 import { isAhead, parseOrigin } from "../../../../shared/api/state/mod.ts";
 import { Time } from "../components/time.tsx";
 import { objectHref, withQuery } from "../router.ts";
-import { type FleetRelease, getHeadword, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
+import { type FleetRelease, getHeadword, isNotable, type Line, TONES } from "./model.ts";
 import { compareRowVersions, type ShownVersion } from "./versions.ts";
 import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
 
@@ -112,7 +122,9 @@ function GridTable(props: GridTableProps): JSX.Element {
                 {density === "wide" && <Icon name="Clusters" />} {name}
               </a>
               {density === "wide" && (
-                <div class="signals" aria-hidden="true">{SIGNAL_TITLES.map((t) => <span key={t}>{t}</span>)}</div>
+                <div class="signals" aria-hidden="true">
+                  {SIGNALS.map((type) => <span key={type}>{SIGNAL_TITLES[type]}</span>)}
+                </div>
               )}
             </th>
           ))}
@@ -300,7 +312,7 @@ function renderCell({ release, version, density }: CellProps): JSX.Element {
   const { running, rollout } = version;
   const shownText = [running, rollout && `→ ${rollout.label}`, shownWords.join(", ")].filter(Boolean).join(" ");
   const label = [
-    `${name}: ${SIGNAL_TITLES.map((title, i) => `${title} ${statuses[i]}`).join(", ")}`,
+    `${name}: ${SIGNALS.map((type, i) => `${SIGNAL_TITLES[type]} ${statuses[i]}`).join(", ")}`,
     chart && `Chart ${chart}`,
     images && `Images ${images.replaceAll(",", ", ")}`,
     shownWords !== words && words[0],

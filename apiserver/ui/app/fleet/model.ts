@@ -16,7 +16,7 @@ import { GROUP, type KubeObject } from "../api/resources.ts";
 import { conditionTone, SIGNALS, type Tone } from "../components/badge.tsx";
 
 /** The column titles of `kubectl get releases` for SIGNALS. */
-export const SIGNAL_TITLES = ["Applied", "InSync", "Healthy", "Rollout"] as const;
+const SIGNAL_COLUMNS = ["Applied", "InSync", "Healthy", "Rollout"] as const;
 
 /** Replaces Failing in a parent that only repeats the failure of a child on the page. */
 export const CHILD_FAILING = "Child failing";
@@ -94,7 +94,7 @@ export function createTableFormat(): ListFormat<FleetRelease> {
         const cluster = cell("Cluster");
         const origin = cell("Origin");
         const application = parseOrigin(origin)?.name ?? findApplication(metadata, cluster);
-        const statuses = SIGNAL_TITLES.map((title) => cell(title) || "Unknown");
+        const statuses = SIGNAL_COLUMNS.map((title) => cell(title) || "Unknown");
         const words = cell("State").split(",") as StateWord[];
         return {
           apiVersion: "",

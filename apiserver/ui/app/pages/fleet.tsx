@@ -2,14 +2,14 @@
 import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import { filterByState, findApplications, isRoot, useFleetReleases } from "../fleet/applications.ts";
 import type { JSX } from "preact";
-import { formatCluster, formatCount, formatReason } from "./common/format.ts";
+import { formatCount, formatReason } from "./common/format.ts";
 import { useMemo } from "preact/hooks";
 import { FLAGS, OVERALL_STATES, type StateWord } from "../../../../shared/api/state/mod.ts";
 import type { ProblemList } from "../../../../shared/api/state/problems/mod.ts";
 import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
 import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
-import { Await, Badge, Empty, Filter, Icon, listLabels, PageHeader, Table } from "../components/mod.ts";
+import { Await, Badge, Empty, Icon, PageHeader, Table } from "../components/mod.ts";
 import { Causes } from "./fleet_causes.tsx";
 import {
   filterByProblem,
@@ -33,6 +33,7 @@ import { useNamespace } from "../namespace.ts";
 import { commitHref, isCommitHash, navigate, objectHref, useQuery, withQuery } from "../router.ts";
 import { useCommitSearch } from "../api/commit_search.ts";
 import { RELEASE_COLUMNS } from "./fleet_columns.tsx";
+import { ListFilters } from "./common/list_filters.tsx";
 import { Version } from "./common/version.tsx";
 
 const SHOWN_ROOTS = 2;
@@ -51,10 +52,7 @@ export function FleetPage(): JSX.Element {
     () => findApplications(list.data ?? [], sets.data ?? [], { query: `${query} ${label}`, cluster, application }),
     [list.data, sets.data, query, label, cluster, application],
   );
-  const options = useMemo(() => ({
-    clusters: new Set(list.data?.map(({ cluster }) => cluster)),
-    labels: listLabels([...sets.data ?? [], ...list.data ?? []]),
-  }), [list.data, sets.data]);
+  const items = useMemo(() => [...sets.data ?? [], ...list.data ?? []], [list.data, sets.data]);
   const releases = useMemo(() => listReleases(found), [found]);
   const clusters = useMemo(() => new Set(releases.map(({ cluster }) => cluster)), [releases]);
   const surroundings = useSurroundings(namespace, list.data, sets.data, stale);
@@ -75,8 +73,11 @@ export function FleetPage(): JSX.Element {
     <>
       <PageHeader title="Fleet" subtitle={list.data && subtitle}>
         <SearchBox />
-        <Filter name="cluster" all="All clusters" options={options.clusters} format={formatCluster} />
-        <Filter name="label" all="All labels" options={options.labels} />
+        <ListFilters
+          items={items}
+          describe={(one) => ({ clusters: "cluster" in one ? [one.cluster] : [], labels: one.metadata.labels })}
+          hasStates={false}
+        />
         <div class="segments" role="group" aria-label="View">
           <button type="button" aria-pressed={view !== "list"} onClick={() => setView("")}>Grid</button>
           <button type="button" aria-pressed={view === "list"} onClick={() => setView("list")}>List</button>

@@ -1,13 +1,13 @@
 /** The columns of the Fleet's list. @module */
 import { OVERALL_STATES, parseVersionChange } from "../../../../shared/api/state/mod.ts";
 import { RELEASES } from "../api/resources.ts";
-import { Badge, type Column, Icon, NameLink } from "../components/mod.ts";
+import { Badge, type Column, Icon, NameLink, SIGNAL_TITLES, SIGNALS } from "../components/mod.ts";
 import { Time } from "../components/time.tsx";
 import { formatCluster } from "./common/format.ts";
 import { Version } from "./common/version.tsx";
 import { VersionText } from "./common/version_text.tsx";
 import { objectHref } from "../router.ts";
-import { type FleetRelease, SIGNAL_TITLES, TONES } from "../fleet/model.ts";
+import { type FleetRelease, TONES } from "../fleet/model.ts";
 
 export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
   {
@@ -45,8 +45,8 @@ export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
       <VersionText change={parseVersionChange(version)} title={`${chart}\n${images}`.trim()} />
     ),
   },
-  ...SIGNAL_TITLES.map((title, i) => ({
-    title,
+  ...SIGNALS.map((type, i) => ({
+    title: SIGNAL_TITLES[type],
     width: "60px",
     isSecondary: true,
     cell: ({ tones, statuses }: FleetRelease) => (

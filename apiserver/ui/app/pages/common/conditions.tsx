@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
 import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import { type StaleCauses, useStale } from "../../api/hooks.ts";
-import { Badge, conditionTone, type SignalCondition, type Tone } from "../../components/mod.ts";
+import { Badge, conditionTone, SIGNAL_TITLES, type SignalCondition, type Tone } from "../../components/mod.ts";
 import { formatMessage, formatReason } from "./format.ts";
 import { ReleaseMessage } from "./release_version.tsx";
 import { Time } from "../../components/time.tsx";
@@ -16,15 +16,11 @@ export interface WithConditions {
   status?: { conditions?: Condition[] | undefined } | undefined;
 }
 
-/** A title names the subject, because the badge next to it often has the name of the condition. */
-export const SIGNAL_TITLES: Partial<Record<string, string>> = {
-  Applied: "Manifests",
-  InSync: "Live state",
-  Healthy: "Health",
+const TITLES: Partial<Record<string, string>> = {
+  ...SIGNAL_TITLES,
   Ready: "Status",
   Reachable: "Connection",
   DeletionBlocked: "Deletion",
-  RolloutSucceeded: "Rollout",
   LifecycleSucceeded: "Last action",
   PullRequestsListed: "Pull requests",
 };
@@ -116,7 +112,7 @@ export function Conditions(
     <div class="conditions">
       {[...all].map((type) => {
         const condition = findCondition(object, type);
-        const title = SIGNAL_TITLES[type] ?? formatReason(type);
+        const title = TITLES[type] ?? formatReason(type);
         const isMain = types.includes(type);
         const isOutdated = isMain && !isCurrent(condition, object);
         return (

@@ -3,12 +3,12 @@ import type { ComponentChildren, JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import type { Loaded } from "../../api/hooks.ts";
 import type { KubeObject, Resource } from "../../api/resources.ts";
-import { Await, type Column, Empty, Filter, listLabels, NameLink, Table, type Tone } from "../../components/mod.ts";
+import { Await, type Column, Empty, NameLink, Table, type Tone } from "../../components/mod.ts";
 import { objectHref, useQuery, withQuery } from "../../router.ts";
 import { createMatcher } from "../../matcher.ts";
 import { toneOf, type WithConditions } from "./conditions.tsx";
-import { formatCluster } from "./format.ts";
 import { SearchBox } from "./layout.tsx";
+import { ListFilters } from "./list_filters.tsx";
 
 export interface ObjectListProps<T> {
   /** The plural name of the objects, such as "Clusters". */
@@ -55,11 +55,6 @@ export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectL
       }).sort((a, b) => a.rank - b.rank || a.step - b.step || (a.name < b.name ? -1 : 1)),
     [value.data, statesOf, stepOf, rankOf],
   );
-  const options = useMemo(() => ({
-    states: new Set(entries.flatMap(({ states }) => states)),
-    clusters: new Set(entries.flatMap(({ clusters }) => clusters)),
-    labels: listLabels(value.data ?? []),
-  }), [entries]);
   const rows = useMemo(() => {
     const matches = createMatcher(`${search} ${selector}`);
     return entries.filter(({ text, labels, states, clusters }) =>
@@ -93,9 +88,7 @@ export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectL
           <>
             <div class="toolbar">
               <SearchBox label="Filter by name or label" />
-              <Filter name="state" all="All states" options={options.states} />
-              <Filter name="cluster" all="All clusters" options={options.clusters} format={formatCluster} />
-              <Filter name="label" all="All labels" options={options.labels} />
+              <ListFilters items={entries} describe={(entry) => entry} />
               <span class="muted" role="status">{rows.length} of {length}</span>
             </div>
             {rows.length === 0

@@ -15,8 +15,8 @@ import {
 } from "../../../../../shared/api/state/mod.ts";
 import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts";
 import { RELEASES } from "../../api/resources.ts";
-import { type Column, SIGNALS } from "../../components/mod.ts";
-import { getMemberStep, SIGNAL_TITLES } from "../../fleet/model.ts";
+import { type Column, SIGNAL_TITLES, SIGNALS } from "../../components/mod.ts";
+import { getMemberStep } from "../../fleet/model.ts";
 import { findCondition, SignalBadge, StateBadge } from "./conditions.tsx";
 import { formatCluster } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
@@ -61,8 +61,8 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
         <VersionText change={summarizeVersion(release)} title={formatVersionChange(readImages(release), "\n")} />
       ),
     },
-    ...SIGNALS.map((type, index) => ({
-      title: SIGNAL_TITLES[index]!,
+    ...SIGNALS.map((type) => ({
+      title: SIGNAL_TITLES[type],
       width: "4.2rem",
       isSecondary: true,
       cell: (release: Release) => (

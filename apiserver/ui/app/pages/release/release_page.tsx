@@ -24,10 +24,10 @@ import {
   RELEASE_SETS,
   RELEASES,
 } from "../../api/resources.ts";
-import { Await, PageHeader, SIGNALS } from "../../components/mod.ts";
+import { Await, PageHeader, SIGNAL_TITLES, SIGNALS } from "../../components/mod.ts";
 import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { releaseActions } from "../actions/release_actions.tsx";
-import { findCondition, SIGNAL_TITLES, SignalBadge, StateBadge } from "../common/conditions.tsx";
+import { findCondition, SignalBadge, StateBadge } from "../common/conditions.tsx";
 import { Events } from "../common/events.tsx";
 import { type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
 import { getSourceObjectRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
@@ -82,7 +82,7 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
             <CurrentVersion release={release} />
             {SIGNALS.map((type) => (
               <li key={type}>
-                <span class="muted">{SIGNAL_TITLES[type] ?? type}</span>
+                <span class="muted">{SIGNAL_TITLES[type]}</span>
                 <SignalBadge
                   type={type}
                   condition={findCondition(withShownConditions(release), type)}
