@@ -160,7 +160,7 @@ export function planSet(deps: SetDeps, pass: Pass, fleet: Fleet, inputs: Current
     (getOwner(set) ?? set.spec.items?.git?.files) !== undefined;
   const { spec, status } = set;
   const input: PlanInput = {
-    name: set.metadata.name,
+    metadata: set.metadata,
     spec: restarts ? { ...spec, strategy: { ...spec.strategy, onChange: "Restart" } } : spec,
     status,
     changes: readChanges(set),

@@ -11,6 +11,7 @@ import { recordOutage } from "./observe/observed_health.ts";
 import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
 import { recordAttempts } from "./revisions/attempts.ts";
 import { digestInputs } from "./revisions/upgrade.ts";
+import { withDeployedRevisions } from "./revisions/deployed.ts";
 import { applyRetention } from "./revisions/retention.ts";
 import { recordVersions, withRunningVersions } from "./revisions/versions.ts";
 import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
@@ -37,7 +38,8 @@ export async function report(
   const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
   const installs = listPendingInstalls(set, fleet, plan);
   const previewed = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
-  const steps = withRunningVersions(set, await cache.secrets.update(previewed, fleet, plan), plan, fleet.members);
+  const counted = withDeployedRevisions(await cache.secrets.update(previewed, fleet, plan), fleet, plan);
+  const steps = withRunningVersions(set, counted, plan, fleet.members);
   const progress = applyRetention(set.spec, { ...plan.progress, steps });
   const archive = await cache.store.archive.update(set, { ...plan.progress, steps }, progress, revisions.loaded);
   recordVersions(set, progress.history, () => listMembers(deps.releases, set));

@@ -12,7 +12,7 @@ import {
   type RenderRow,
 } from "../../../shared/api/mod.ts";
 import { NOTE } from "../../../shared/api/preview/mod.ts";
-import { hasRefusedManifests, pickRevisions } from "../../../shared/api/state/mod.ts";
+import { formatNamespaceFlag, hasRefusedManifests, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { unlessForbidden } from "../../../shared/cluster/deletion/mod.ts";
 import { hasReason, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -52,14 +52,18 @@ export function describeInactive(
   cluster: Cluster | undefined,
 ): string | undefined {
   const { metadata: { name }, spec, status } = release;
+  const flag = formatNamespaceFlag(release);
   const describe = (state: string, until: string): string =>
     `release "${name}" ${state}, so its cluster does not change until ${until}`;
-  if (spec.suspend) return describe("is paused", `"convoy unpause ${name}"`);
+  if (spec.suspend) return describe("is paused", `"convoy unpause ${name}${flag}"`);
   if (spec.observeOnly) {
-    return describe("only observes", spec.convertedFrom ? `"convoy switch ${name}"` : "spec.observeOnly is removed");
+    return describe(
+      "only observes",
+      spec.convertedFrom ? `"convoy switch ${name}${flag}"` : "spec.observeOnly is removed",
+    );
   }
   if (spec.desiredState === "Retired" && ctx.action !== "retire") {
-    return describe("is retired", `"convoy resume ${name}"`);
+    return describe("is retired", `"convoy resume ${name}${flag}"`);
   }
   const hold = describeClusterHold(ctx, release, cluster);
   if (hold) return describe(hold, "that is resolved");
@@ -69,7 +73,7 @@ export function describeInactive(
   if (!state || (state.checked && (reason === "Progressing" || reason === "Applied"))) return undefined;
   return describe(
     "was restored from a backup",
-    `its first rollout can run. "convoy status ${name}" shows what it waits for`,
+    `its first rollout can run. "convoy status ${name}${flag}" shows what it waits for`,
   );
 }
 

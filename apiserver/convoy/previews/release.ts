@@ -16,6 +16,7 @@ import { NOTE } from "../../../shared/api/preview/mod.ts";
 import {
   activePin,
   describeRollbackGap,
+  formatNamespaceFlag,
   isRollbackPin,
   isRolledBack,
   isUndoneByPin,
@@ -71,12 +72,13 @@ export async function previewReleaseAction(ctx: PreviewContext, release: Release
 function* listRequestWarnings({ action, body, now }: PreviewContext, release: Release): Iterable<string> {
   const { metadata: { name, labels }, spec, status = {} } = release;
   const set = labels?.[RELEASE_SET];
+  const flag = formatNamespaceFlag(release);
   if (spec.desiredState === "Suspended" && action !== "suspend") {
-    yield `release "${name}" stays suspended, so its workloads stay scaled to zero until "convoy resume ${name}"`;
+    yield `release "${name}" stays suspended, so its workloads stay scaled to zero until "convoy resume ${name}${flag}"`;
   }
   if (action === "suspend" && status.renderRef && status.waves?.some(({ applied, objects }) => applied < objects)) {
     yield `the rollout of release "${name}" is not fully applied, so workloads that wait for a hook or an earlier ` +
-      `wave keep running. To stop them now, also run "convoy rollback ${name}"`;
+      `wave keep running. To stop them now, also run "convoy rollback ${name}${flag}"`;
   }
   if (action === "sync") {
     if (set) yield `ReleaseSet "${set}" decides when this Release gets a new revision; a sync does not skip its steps`;
@@ -92,7 +94,7 @@ function* listRequestWarnings({ action, body, now }: PreviewContext, release: Re
     const subject = mutations.length === 1
       ? `mutation ${mutations[0]} still applies`
       : `mutations ${mutations.join(", ")} still apply`;
-    yield `release "${name}": ${subject}. To deploy the Render unchanged, run "convoy mutate ${name} --clear"`;
+    yield `release "${name}": ${subject}. To deploy the Render unchanged, run "convoy mutate ${name} --clear${flag}"`;
   }
   if (spec.hub) {
     yield `Releases and sets that read the same branch as "${name}" do not deploy earlier specs and values from it. ` +
@@ -105,20 +107,22 @@ function* listRequestWarnings({ action, body, now }: PreviewContext, release: Re
   if (gap) yield `release "${name}": ${gap}`;
   if (set) {
     yield `this rolls back only Release "${name}". To roll back its step or all clusters, run ` +
-      `"convoy rollback releaseset/${set}", with or without --step`;
+      `"convoy rollback releaseset/${set}${flag}", with or without --step`;
   }
 }
 
 /** Explains why the named revision, or its absence, may not deploy what the user means. */
-function* listSyncWarnings({ metadata: { name }, spec, status }: Release, revision: string): Generator<string> {
+function* listSyncWarnings(release: Release, revision: string): Generator<string> {
+  const { metadata: { name }, spec, status } = release;
+  const flag = formatNamespaceFlag(release);
   if (status?.overwrites && !revision) {
-    yield `it changes the objects of a lost hub only with --revision; see "convoy diff ${name}"`;
+    yield `it changes the objects of a lost hub only with --revision; see "convoy diff ${name}${flag}"`;
   }
   if (!revision || isRenderName(revision)) return;
   const { helm, substitute } = spec.render;
   if (helm?.valuesRepository || helm?.valuesFrom?.length || substitute?.variablesFrom?.length) {
     yield `${revision} identifies only one input of the Render, and the others are used as they are now; ` +
-      `to deploy exactly what you reviewed, use the command that "convoy diff ${name}" prints`;
+      `to deploy exactly what you reviewed, use the command that "convoy diff ${name}${flag}" prints`;
   }
   if (status?.next && !helm?.valuesRepository && !matchesRevision(status.next.revision, revision)) {
     yield `the pending revision is ${status.next.revision}; nothing new is deployed unless the fetch finds ${revision}`;

@@ -23,6 +23,7 @@ import {
   findApproval,
   findReleaseStep,
   findStep,
+  formatNamespaceFlag,
   hasSameContent,
   isNewerRevision,
   isUnfinishedRollback,
@@ -72,7 +73,9 @@ export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, sna
   const { set: before = set, members } = snapshot;
   // A sync that retries nothing only fetches for another command.
   if (action === "pause" || body["retry"] === false) return;
-  if (set.spec.suspend) warn(`no Release changes until "convoy unpause releaseset/${set.metadata.name}"`);
+  if (set.spec.suspend) {
+    warn(`no Release changes until "convoy unpause releaseset/${set.metadata.name}${formatNamespaceFlag(set)}"`);
+  }
   if (body["deletion"]) {
     if (set.spec.onUnmatch === "Keep") return warn("spec.onUnmatch is Keep, so the set deletes no Release");
     if (!ctx.isDryRun) return;

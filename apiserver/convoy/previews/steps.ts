@@ -108,7 +108,7 @@ export function describeTakeover(set: ReleaseSet, step: number, clusters: readon
   });
   if (!used) return undefined;
   return `Cluster ${used.metadata.name} already has objects of an earlier Release, which this revision lists as ` +
-    'added. A Release that would change them waits for "convoy sync --rebuilt"';
+    `added. A Release that would change them waits for "convoy sync --rebuilt${formatNamespaceFlag(set)}"`;
 }
 
 /** Yields what an approver should know about the revision, and what the step needs besides this request. */
@@ -135,7 +135,9 @@ export function* listApprovalWarnings(
       : `the revision has not passed ${earlier} yet, and ${title} gets it only after that`;
   }
   if (failedRevision === revision && !retrying) {
-    yield `${title} has rolled the revision back; "convoy sync releaseset/${set.metadata.name}" tries it again`;
+    yield `${title} has rolled the revision back; "convoy sync releaseset/${set.metadata.name}${
+      formatNamespaceFlag(set)
+    }" tries it again`;
   }
   if (state !== "WaitingForApproval") return;
   const command = formatApproveCommand(set, step);

@@ -29,6 +29,7 @@ import {
 } from "../../../shared/cluster/apply/mod.ts";
 import { type KubeClient, parseApiVersion, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { formatNamespaceFlag } from "../../../shared/api/state/mod.ts";
 
 /** Responds with the drift recorded in the inventory. @throws StatusError 400 unless `from` is applied, active or observed */
 export async function respondWithLiveDiff(
@@ -43,7 +44,9 @@ export async function respondWithLiveDiff(
   if (!(observedSince ? [next?.renderRef] : [renderRef, renders.at(-1)?.renderRef]).includes(from.renderRef)) {
     throw badRequest(
       `from: only the applied Render can be compared with live objects; omit from, or run ` +
-        `"convoy diff ${release.metadata.name} --from REF --revision live", which reads the cluster directly`,
+        `"convoy diff ${release.metadata.name} --from REF --revision live${
+          formatNamespaceFlag(release)
+        }", which reads the cluster directly`,
     );
   }
   const managed = monitoredEntries(inventory);

@@ -22,6 +22,7 @@ import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../shared/base/yaml/mod.ts";
 import type { ChartInfo } from "../../../shared/masking/mod.ts";
 import { MAX_CHART_RECORD_LENGTH, readChartRecord } from "../../../shared/render/pipeline/mod.ts";
+import { formatNamespaceFlag } from "../../../shared/api/state/mod.ts";
 
 export { findRender } from "../../../shared/release/diff/mod.ts";
 
@@ -151,7 +152,9 @@ async function readChartValues(
   }
   if (info === "Missing") {
     throw fail(
-      `this Render was stored without them; "convoy sync ${name}" adds them to the Render of the newest revision`,
+      `this Render was stored without them; "convoy sync ${name}${
+        formatNamespaceFlag(release)
+      }" adds them to the Render of the newest revision`,
     );
   }
   return { renderRef, ...info };

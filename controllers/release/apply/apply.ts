@@ -66,14 +66,12 @@ export interface ApplySummary {
 /**
  * Summarizes the apply results.
  * @param unsentReason why the remaining objects were not sent
- * @param failedRevision the revision that a failure names
  */
 export function summarizeApply(
   items: readonly (EntryKey & { id: string })[],
   results: ReadonlyMap<string, ApplyResult>,
   revision: string,
   unsentReason = "not sent yet",
-  failedRevision: string = revision,
 ): ApplySummary {
   const unsent = items.filter((item) => !results.has(item.id)).length;
   const unapplied = items.flatMap((item) => {
@@ -109,9 +107,9 @@ export function summarizeApply(
   );
   return {
     reason: worst === "conflict" ? "OwnershipConflict" : worst === "failed" ? "ApplyFailed" : "Progressing",
-    message: `${unapplied.length + unsent} of ${
-      formatCount(items.length, "object")
-    } of ${failedRevision} not applied: ${formatList(texts)}`,
+    message: `${unapplied.length + unsent} of ${formatCount(items.length, "object")} of ${revision} not applied: ${
+      formatList(texts)
+    }`,
     complete: false,
     onlyWaiting: worst === "waiting",
     rejections: groups.filter(({ result }) => isRejected(result))

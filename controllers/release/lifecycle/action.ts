@@ -4,7 +4,7 @@ import { isSuspendable } from "../../../shared/cluster/apply/mod.ts";
 import { type Blocked, isActionRunning, isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { appliedStatus, describeUndone, listKeptFieldsWarnings } from "../../../shared/api/state/mod.ts";
+import { appliedStatus, describeUndone, listKeptFieldsWarnings, nameRender } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { RolloutResult } from "../rollout/result.ts";
@@ -50,9 +50,10 @@ export function evaluateAction(
   if (lifecycle.action === "Rollback") {
     if (verdict.status === "Unknown") return waitingFor(verdict.message);
     if (verdict.status !== "True") return { failed: verdict.message };
+    const last = history?.at(-1);
     const exceptions = listKeptFieldsWarnings({ keptFields });
     const suffix = exceptions.length > 0 ? `, but ${formatList(exceptions)}` : "";
-    return { done: `${verdict.message} at ${history?.at(-1)?.revision}${suffix}` };
+    return { done: `${verdict.message} at ${last && nameRender({ release, status }, last)}${suffix}` };
   }
   // Only the workloads that a suspension changes count. Other objects may have been unhealthy before.
   const isSuspend = lifecycle.action === "Suspend";

@@ -36,6 +36,7 @@ import type { StaleObjects } from "../prune/types.ts";
 import { loadOrRecoverEntries } from "../prune/remove_all.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findUnchangedManifests } from "../../../shared/release/changes/unchanged_manifests.ts";
+import { nameRender } from "../../../shared/api/state/mod.ts";
 
 /** Server errors fail the rollout after this many attempts in a row, which takes about a minute. */
 const MAX_TRANSIENT_ATTEMPTS = 4;
@@ -48,7 +49,8 @@ export async function reconcileRollout(
   desired: DesiredState,
   withheld: Withheld,
 ): Promise<RolloutResult | Blocked> {
-  const { release, status, now, applyCache: cache, rendered: { renderRef, revision } } = ctx;
+  const { release, status, now, applyCache: cache, rendered: { renderRef } } = ctx;
+  const revision = nameRender(ctx, ctx.rendered);
   const { items, objects, plan, inputs, source } = desired;
   const isRetryDue = selectObjects(ctx, desired);
   for (const [id, { state }] of cache.results) if (state === "withheld") cache.results.delete(id);
@@ -82,7 +84,7 @@ export async function reconcileRollout(
   const correction = corrects || correctable.length > 0 ? await correctDrift(ctx, correctable) : undefined;
   const execution = await executePlan(withHooks, items, stale, withheld);
   const { next, hooks, pruned } = execution;
-  const summary = summarizeApply(allowed, cache.results, revision, describeWait(next), findRolloutCommit(ctx));
+  const summary = summarizeApply(allowed, cache.results, revision, describeWait(next));
   const isComplete = summary.complete && withheld.objects.size === 0;
 
   const hasFailures = cache.results.size > countAccepted();
@@ -141,12 +143,6 @@ export async function reconcileRollout(
     result.awaitsFailureHooks = nextHookStep("OnFailure", hookStates(withHooks))?.do === "wait";
   }
   return result;
-}
-
-/** Returns the commit after which the rollout is named. Later commits with the same objects are not at fault. */
-function findRolloutCommit({ release, status }: RolloutContext): string | undefined {
-  const last = status.history?.at(-1);
-  return release.spec.source.git && last ? (last.changedBy ?? last).revision : undefined;
 }
 
 function describeApplied(

@@ -4,7 +4,7 @@ import type { Metrics } from "../../../shared/base/runtime/mod.ts";
 import { type EventRecorder, findCondition } from "../../../shared/kube/controller/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { rolloutCounter } from "../common/metrics.ts";
-import { type AppliedReason, isRollbackReason } from "../../../shared/api/state/mod.ts";
+import { type AppliedReason, isRollbackReason, nameRender } from "../../../shared/api/state/mod.ts";
 import type { EventReason } from "../common/reasons.ts";
 
 interface PendingEvent {
@@ -29,7 +29,8 @@ export function emitStatusEvents(
  * Returns the events for a status change. They report only results. The API server emits the events for requests,
  * because it knows which user made them.
  */
-export function statusEvents({ status: before = {}, spec }: Release, after: ReleaseStatus): PendingEvent[] {
+export function statusEvents(release: Release, after: ReleaseStatus): PendingEvent[] {
+  const { status: before = {}, spec } = release;
   const pending: PendingEvent[] = [];
   const applied = findChangedCondition("Applied", before, after);
   if (applied) {
@@ -50,8 +51,9 @@ export function statusEvents({ status: before = {}, spec }: Release, after: Rele
   };
   addResultEvent("RolloutSucceeded", "RolloutFailed");
   addResultEvent("LifecycleSucceeded", "LifecycleFailed", before.lifecycle?.id !== after.lifecycle?.id);
-  const { revision, retries = 0 } = after.remediation ?? {};
+  const { retries = 0 } = after.remediation ?? {};
   if (retries > (before.remediation?.retries ?? 0)) {
+    const revision = nameRender({ release, status: after }, after.remediation!);
     pending.push({ type: "Normal", reason: "RolloutRetried", message: `Starting retry ${retries} of ${revision}` });
   }
   if (before.pin && !after.pin && spec.pin) {

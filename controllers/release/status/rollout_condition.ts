@@ -1,6 +1,6 @@
 /** Derives `RolloutSucceeded`. It is only an output: the controller reads a rollout's result from the history. @module */
 import { activeRender, describeRollback } from "../../../shared/api/mod.ts";
-import { needsSync } from "../../../shared/api/state/mod.ts";
+import { nameRender, needsSync } from "../../../shared/api/state/mod.ts";
 import { isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";
@@ -22,7 +22,8 @@ export function deriveRolloutSucceeded(
   const { release, status } = builder;
   const stored = builder.condition("RolloutSucceeded");
   const applied = builder.condition("Applied")!;
-  const revision = activeRender(status)?.revision;
+  const active = activeRender(status);
+  const revision = active && nameRender(builder, active);
   const rollback = describeRollback(status);
   const setUnknown = (reason: string, message: string) => builder.set("RolloutSucceeded", "Unknown", reason, message);
   const wasHeld = stored?.reason === "ObserveOnly" || stored?.reason === "WaitingForSync";

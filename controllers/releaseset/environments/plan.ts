@@ -95,7 +95,7 @@ function evaluate({ input }: StepContext, { members, ended, hasClusters }: Fleet
   const done = members.length - open.length;
   const count = `${done} of ${formatCount(members.length, "Release")} rolled out`;
   const describe = (reason: Reason, text: string): Verdict | undefined => {
-    const names = groups.get(reason)?.map(({ cluster, item }) => releaseName(input.name, cluster, item));
+    const names = groups.get(reason)?.map(({ cluster, item }) => releaseName(input.metadata.name, cluster, item));
     // A blocked member may have no Release that could report the cause.
     const cause = groups.get(reason)?.find(({ excluded }) => excluded === "Blocked")?.problem?.message;
     return names && { reason, message: `${text} ${formatNames(names)}; ${count}${cause ? `. ${cause}` : ""}` };

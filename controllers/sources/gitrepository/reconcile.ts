@@ -8,7 +8,7 @@ import {
   type Secret,
   type SourceStatus,
 } from "../../../shared/api/mod.ts";
-import { isCurrent } from "../../../shared/api/state/mod.ts";
+import { formatNamespaceFlag, isCurrent } from "../../../shared/api/state/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { type Action, findCondition } from "../../../shared/kube/controller/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
@@ -300,7 +300,9 @@ export class GitSourceReconciler {
       ? '. If the branch was renamed, push that change of spec.ref to the new one. For the source of a root Release, then run "convoy bootstrap"'
       : "";
     const message = reason === "RefNotFound" && !repository.spec.ref?.commit
-      ? `${cause}. The next fetch is within ${interval}, or now with "convoy sync gitrepo/${name}"${rename}`
+      ? `${cause}. The next fetch is within ${interval}, or now with "convoy sync gitrepo/${name}${
+        formatNamespaceFlag(repository)
+      }"${rename}`
       : cause;
     const before = findCondition(repository.status?.conditions, "Ready");
     const status = withHandledRequests<SourceStatus>(repository.status ?? {}, requests);

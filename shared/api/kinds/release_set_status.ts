@@ -141,6 +141,13 @@ const step = z.object({
     count: int(1).describe("Number of these Releases."),
     releases: atomicList(z.string()).describe("Names of the first 20 of them."),
   }).optional().describe("The step's existing Releases that do not have its revision yet, including held ones."),
+  deployed: z.object({
+    clusters: int(1).describe("Number of the step's own clusters that have or get a Release."),
+    revisions: atomicList(z.object({
+      revision: z.string().optional().describe("The revision. It is unset for all that are unknown or not listed."),
+      clusters: int(0).describe("Number of clusters whose Releases have started or finished its rollout."),
+    })).describe("The step's revision, up to three others, and the rest."),
+  }).optional().describe("What the step's clusters have. Set while some of them lack its revision."),
   pending: z.object({
     revision: z.string().describe("The revision that the step's clusters get next."),
     updates: int(0).describe("Number of existing Releases that it changes."),

@@ -7,6 +7,7 @@ import {
   describeRevision,
   describeStep,
   findReleaseStep,
+  formatNamespaceFlag,
   hasSameContent,
   hasUnrecordedInputs,
   isCurrent,
@@ -95,12 +96,12 @@ type PendingStep = StepStatus & { pending: NonNullable<StepStatus["pending"]> };
 
 const CONCURRENCY = 6;
 const MAX_LISTED = 5;
-/** In a message about several Releases, this stands for the name of the first one. */
-const FIRST_NAME = "{release}";
+/** In a message about several Releases, this stands for the name and the namespace of the first one. */
+const FIRST_RELEASE = "{release}";
 export const UNKNOWN_BASE = "The commits and changes are counted from the backup. " +
-  `To compare with the cluster, run "convoy diff ${FIRST_NAME} --from live --revision next"`;
+  `To compare with the cluster, run "convoy diff ${FIRST_RELEASE} --from live --revision next"`;
 const UNKNOWN_STATE = "the Release was restored from a backup, so its cluster may not run the step's revision. " +
-  `To compare with the cluster, run "convoy diff ${FIRST_NAME}"`;
+  `To compare with the cluster, run "convoy diff ${FIRST_RELEASE}"`;
 
 /** Returns the steps that an approval of `step` lets a revision into: all up to the next one that needs its own. */
 export function listApprovedSteps({ spec }: Pick<ReleaseSet, "spec">, step: number): number[] {
@@ -129,7 +130,7 @@ export async function listSetPreviews(
   options: SetDiffOptions = {},
 ): Promise<SetPreviews> {
   const selected = listSteps(set).filter(({ step }) => options.steps?.includes(step) ?? true);
-  const findings = new Findings();
+  const findings = new Findings(set);
   const problems = listSetProblems(set, selected, options);
   const waiting = selected.filter((step): step is PendingStep =>
     step.pending !== undefined && (options.revisions?.includes(step.pending.revision) ?? true)
@@ -278,6 +279,8 @@ export class Findings {
     held: new Map(),
   };
 
+  constructor(private readonly set: ReleaseSet) {}
+
   add(type: FindingType, name: string, message: string): void {
     const names = this.#names[type].get(message) ?? [];
     names.push(name);
@@ -290,7 +293,9 @@ export class Findings {
 
   list(type: FindingType): string[] {
     return [...this.#names[type]].map(([message, names]) =>
-      `Release ${formatNames(names.sort(), MAX_LISTED)}: ${message.replace(FIRST_NAME, names[0]!)}`
+      `Release ${formatNames(names.sort(), MAX_LISTED)}: ${
+        message.replace(FIRST_RELEASE, names[0] + formatNamespaceFlag(this.set))
+      }`
     );
   }
 }

@@ -17,7 +17,7 @@ export function describeRollback(
   const { remediation, history } = status;
   if (!remediation?.rollback) return undefined;
   const { rollback: { renderRef }, retries, reason, message } = remediation;
-  const [failed, to] = describeSides(status, nameFailedSide(status), remediation.rollback);
+  const [failed, to] = describeSides(status, nameFailedSide(status), nameSide(status, remediation.rollback));
   const last = history?.at(-1);
   const result = last?.renderRef === renderRef ? last.result : "Progressing";
   const cause = `${failed} failed${retries > 0 ? ` ${retries + 1} times` : ""} (${reason}: ${message})`;
@@ -28,8 +28,11 @@ export function describeRollback(
 }
 
 /** `remediation.revision` moves on with each commit that has the same objects, but their rollout keeps its name. */
-function nameFailedSide({ remediation, history }: ReleaseStatus): Side {
-  const { renderRef, revision } = remediation!;
+function nameFailedSide(status: ReleaseStatus): Side {
+  return nameSide(status, status.remediation!);
+}
+
+function nameSide({ history }: ReleaseStatus, { renderRef, revision }: Side): Side {
   const entry = history?.findLast((one) => one.renderRef === renderRef);
   return { renderRef, revision: (entry?.changedBy ?? entry)?.revision ?? revision };
 }
@@ -60,7 +63,7 @@ export function describeRemediation({ spec, status = {} }: Release): string | un
   const { retries: limit = 0, rollback: rollsBack } = spec.remediation ?? {};
   const ofLimit = limit < 0 ? "" : ` of ${limit}`;
   if (rollback) {
-    const [failed, to] = describeSides(status, nameFailedSide(status), rollback);
+    const [failed, to] = describeSides(status, nameFailedSide(status), nameSide(status, rollback));
     return `Returned to ${to} after ${failed} failed. A new revision or a sync ends this`;
   }
   if (nextRetryAt) {

@@ -127,7 +127,8 @@ export function describeNewSwitch(release: Release): string {
 }
 
 /** Returns the flag that a suggested command needs outside the default namespace, with a leading space. */
-export function formatNamespaceFlag({ metadata: { namespace = "default" } }: Pick<Release, "metadata">): string {
+export function formatNamespaceFlag({ metadata }: { metadata?: { namespace?: string | undefined } }): string {
+  const { namespace = "default" } = metadata ?? {};
   return namespace === "default" ? "" : ` -n ${namespace}`;
 }
 

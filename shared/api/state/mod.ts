@@ -18,6 +18,7 @@ export * from "./first_push.ts";
 export * from "./freeze.ts";
 export * from "./inputs.ts";
 export * from "./is_current.ts";
+export * from "./message_versions.ts";
 export * from "./mode.ts";
 export * from "./objects.ts";
 export * from "./observation.ts";

@@ -6,6 +6,7 @@ import { reasonHas } from "./applied_reasons.ts";
 import { activePin } from "./expiry.ts";
 import { isCurrent } from "./is_current.ts";
 import { findPendingRevision, readReleaseState, type ReleaseState, type StoredCondition } from "./release_state.ts";
+import { formatNamespaceFlag } from "./deployer.ts";
 
 /** What a Release must have reached. `RolledOut` is `Healthy` and a successful rollout. */
 export type Milestone = "Applied" | "Healthy" | "RolledOut";
@@ -40,16 +41,19 @@ export function describeNotReady(state: ReleaseState, until: Milestone = "Health
   // Another tool applies the objects, so only their health is known. For a converted Release, a gate of its own waits
   // until that tool has applied them.
   if (spec.observeOnly) return until === "Applied" && spec.convertedFrom ? undefined : describeUnhealthy(state);
-  if (spec.suspend) return `it is paused by spec.suspend; convoy unpause ${metadata.name} ends that`;
+  const flag = formatNamespaceFlag(state.release);
+  if (spec.suspend) return `it is paused by spec.suspend; convoy unpause ${metadata.name}${flag} ends that`;
   if (applied.stored?.reason === "PruneBlocked") {
     return `its pruning is not confirmed (PruneBlocked); ` +
-      `convoy sync ${metadata.name} --confirm-prune deletes those objects and their data`;
+      `convoy sync ${metadata.name} --confirm-prune${flag} deletes those objects and their data`;
   }
   if (applied.stored?.status !== "True") return describeCondition("Applied", applied.stored);
   if (!applied.current) return "its new spec is not applied yet";
   if (until !== "Applied") {
     // Workloads that are scaled to zero are reported as healthy, but serve nothing.
-    if (state.holds.includes("Stopped")) return `it is stopped; convoy resume ${metadata.name} starts its workloads`;
+    if (state.holds.includes("Stopped")) {
+      return `it is stopped; convoy resume ${metadata.name}${flag} starts its workloads`;
+    }
     const unhealthy = describeUnhealthy(state);
     if (unhealthy) return unhealthy;
     if (state.release.status?.healthSummary?.promoting) return "a ReleaseSet that it manages is still promoting";
@@ -133,7 +137,7 @@ export function describeRolledBack(release: Pick<Release, "metadata" | "status">
   const { undone, replaced } = findOpenRollback(release)!;
   const { revision } = undone.find(({ renderRef }) => renderRef === release.status!.next?.renderRef) ?? replaced;
   return `Revision ${revision} was rolled back, but the source still has its changes: push a fix, and name it with ` +
-    `convoy unpin ${release.metadata.name} --revision FIX`;
+    `convoy unpin ${release.metadata.name} --revision FIX${formatNamespaceFlag(release)}`;
 }
 
 /** For `convoy wait` on a parent: whether the child deploys a new commit without a further request. */

@@ -1,6 +1,6 @@
 /** The text in which tables, `convoy status` and the web UI show `status.versions`. @module */
-import { listShownSteps } from "./sets/set_actions.ts";
-import { formatList, formatNames } from "../../base/format/mod.ts";
+import { listShownSteps, summarizeRevision } from "./sets/set_actions.ts";
+import { formatCount, formatList, formatNames } from "../../base/format/mod.ts";
 import type { Release, ReleaseSet } from "../kinds/types.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseVersion } from "../kinds/release_status.ts";
@@ -188,4 +188,17 @@ export function formatSetVersions(set: ReleaseSet): string {
   );
   if (new Set(steps.map(([, versions]) => versions)).size === 1) return steps[0]![1];
   return formatList(steps.filter(([, versions]) => versions).map((step) => step.join(": ")));
+}
+
+/** Returns a text such as `4f2a9c1 on 1 of 3 clusters, 9b2d4e0 on 2`, unless all clusters have the step's revision. */
+export function describeDeployed(set: Pick<ReleaseSet, "status">, { step, deployed }: StepStatus): string | undefined {
+  const names = deployed?.revisions.map(({ revision }) => {
+    const entry = set.status?.history?.findLast((one) => one.step === step && one.revision === revision);
+    return revision && summarizeRevision(set, revision, entry?.sources).version;
+  }) ?? [];
+  return deployed?.revisions.map(({ revision, clusters }, i) => {
+    const isUnique = names[i] && names.filter((name) => name === names[i]).length === 1;
+    const name = isUnique ? names[i] : revision ? `revision ${revision}` : "another version";
+    return `${name} on ${clusters}${i === 0 ? ` of ${formatCount(deployed.clusters, "cluster")}` : ""}`;
+  }).join(", ");
 }

@@ -8,6 +8,7 @@ import { getNamespacedName } from "../objects.ts";
 import { listLastReleases, readOrigin } from "./assemble.ts";
 import { reportCopies } from "./flux_copies.ts";
 import type { Following } from "./following.ts";
+import { formatNamespaceFlag } from "../../api/state/mod.ts";
 
 const CONSENT = "or accept that with --ignore-restrictions";
 const LOCKDOWN = /^--no-(cross-namespace-refs|remote-bases)(=true)?$/;
@@ -35,7 +36,7 @@ export function restrictTakeovers(following: Following, cluster: FluxCluster): v
     if (child && switched.has(node.key) && !settings.finished) {
       unsupported.push(
         `its folder now has ${child.key}, which Flux cannot create while it is switched: move that to another folder, ` +
-          `or run "convoy switch ${release.metadata.name} --back"`,
+          `or run "convoy switch ${release.metadata.name} --back${formatNamespaceFlag({ metadata: following.root })}"`,
       );
     }
     outcome.blockers = [
@@ -66,12 +67,13 @@ function reportStalledDependents(
       .find((key) => switched.has(key));
     const outcome = report.all.get(node.key);
     if (!leader || !outcome || outcome.error !== undefined) continue;
-    const name = report.all.get(leader)?.outputs.find(({ kind }) => kind === "Release")?.metadata.name;
+    const name = report.all.get(leader)?.outputs.find(({ kind }) => kind === "Release")?.metadata.name ??
+      leader.split(" ")[1];
     const message =
       `its readyExpr reads ${leader}, which is switched and no longer updated, so Flux can wait forever: ` +
-      `remove the readyExpr, or run "convoy switch ${
-        name ?? leader.split(" ")[1]
-      } --back" and switch this object first`;
+      `remove the readyExpr, or run "convoy switch ${name} --back${
+        formatNamespaceFlag({ metadata: root })
+      }" and switch this object first`;
     const isOlder = listLastReleases(root, node).some((last) =>
       readOrigin(last).differences?.some((text) => /^spec\.dependsOn\S*\.readyExpr:/.test(text))
     );

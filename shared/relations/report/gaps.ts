@@ -10,6 +10,7 @@ import {
   describePlacement,
   describeStep,
   findReleaseStep,
+  formatNamespaceFlag,
   formatStepFlags,
   getFinalStep,
   listActivePins,
@@ -98,7 +99,9 @@ function toGap(scope: CommitScope, report: CommitApplication): CommitGap | undef
   const hold = findPausedSource(scope, application) ?? findHold(scope, application, report, lacking);
   if (hold) return { ...gap, state: "Held", cause: hold };
   if (isSet(application)) return { ...gap, state: "Waiting", approval: findApproval(application, lacking) };
-  const sync = report.next?.command.startsWith("convoy sync") ? `; run "${report.next.command}"` : "";
+  const sync = report.next?.command.startsWith("convoy sync")
+    ? `; run "${report.next.command}${formatNamespaceFlag(application)}"`
+    : "";
   return { ...gap, state: "Waiting", cause: gap.cause + sync };
 }
 

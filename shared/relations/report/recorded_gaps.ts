@@ -15,6 +15,7 @@ import {
   explainHolds,
   findRecord,
   findRevisions,
+  formatNamespaceFlag,
   formatShortHeadline,
   getRevision,
   isHeldFromSet,
@@ -141,6 +142,8 @@ function findRecordedGap(
   const hold = members.length > 0
     ? members.filter(({ metadata }) => names.includes(metadata.name)).map(explainHold).find(Boolean)
     : clusters?.held &&
-      `the set does not update a Release that is paused, pinned or stopped; see "convoy status ${names[0]}"`;
+      `the set does not update a Release that is paused, pinned or stopped; see "convoy status ${names[0]}${
+        formatNamespaceFlag(set)
+      }"`;
   return toGap(hold ? "Held" : "Waiting", `by Release ${formatNames(names)}`, hold || "");
 }

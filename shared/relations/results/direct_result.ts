@@ -1,6 +1,6 @@
 /** Answers a wait for one application, if its conditions no longer describe the commit. @module */
 import type { Release, ReleaseSet } from "../../api/mod.ts";
-import { describeStep, listActivePins, readReleaseState } from "../../api/state/mod.ts";
+import { describeStep, formatNamespaceFlag, listActivePins, readReleaseState } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { usesObject } from "../changed.ts";
 import type { CommitScope } from "../scope.ts";
@@ -74,7 +74,9 @@ function readSet(scope: CommitScope, set: ReleaseSet, goal: number | undefined):
   const age = carriers.findLast(({ carriedBy }) => carriedBy !== undefined)?.carriedBy;
   const carriedBy = scope.changes!.branch.commits[age ?? -1]?.revision;
   if (pin) {
-    const message = `${title}, because ${describeStep(set, pin.step)} is pinned: run "convoy unpin releaseset/${name}"`;
+    const message = `${title}, because ${describeStep(set, pin.step)} is pinned: run "convoy unpin releaseset/${name}${
+      formatNamespaceFlag(set)
+    }"`;
     return { state: "Blocked", message, carriedBy };
   }
   if (set.spec.suspend) return { state: "Blocked", message: `${title}: ${result.message}`, carriedBy };

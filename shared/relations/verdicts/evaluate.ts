@@ -11,6 +11,7 @@ import {
 import {
   describeDeployer,
   findRollout,
+  formatNamespaceFlag,
   getSelectedRevisions,
   hasRefusedManifests,
   type Input,
@@ -215,7 +216,9 @@ function conclude(seen: Observation, { state, cause = seen.applied, rollout }: R
   switch (state) {
     case "Succeeded":
       if (seen.allowScaledDown || !readReleaseState(release).holds.includes("Stopped")) return { done: release };
-      return { failed: `Release "${name}" is scaled to zero${at}: run "convoy resume ${name}"` };
+      return {
+        failed: `Release "${name}" is scaled to zero${at}: run "convoy resume ${name}${formatNamespaceFlag(release)}"`,
+      };
     case "Failed":
       if (cause.type === "Applied") return notApplied(release, describe(cause) + at);
       return { failed: `Rollout of release "${name}" failed: ${describe(cause)}${at}` };
@@ -227,11 +230,12 @@ function conclude(seen: Observation, { state, cause = seen.applied, rollout }: R
   }
 }
 
-function describePin({ metadata: { name }, status }: Release, missing?: string): string {
+function describePin(release: Release, missing?: string): string {
+  const { metadata: { name }, status } = release;
   const pinned = getSelectedRevisions(status)?.revision ?? "a Render";
-  return `Release "${name}" is pinned to ${pinned}${
-    missing ? ` and lacks ${missing}` : ""
-  }: run "convoy unpin ${name}"`;
+  return `Release "${name}" is pinned to ${pinned}${missing ? ` and lacks ${missing}` : ""}: run "convoy unpin ${name}${
+    formatNamespaceFlag(release)
+  }"`;
 }
 
 function describe({ reason, message }: Pick<Condition, "reason" | "message">): string {

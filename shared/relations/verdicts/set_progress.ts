@@ -7,6 +7,7 @@ import {
   findClusterStep,
   findStepFailure,
   formatApproveCommand,
+  formatNamespaceFlag,
   getRolloutCondition,
   hasSucceeded,
   hasUnrecordedInputs,
@@ -95,9 +96,9 @@ export function formatVerdict(
       return `${title} is not promoted: ${describeRollout(set)}`;
     case "Pinned":
       return `${title} is not promoted, because ${describeStep(set, verdict.pin.step)} is pinned to ` +
-        `${
-          describeRevision(set, verdict.pin.revision, "Deployed")
-        }: run "convoy unpin releaseset/${set.metadata.name}"`;
+        `${describeRevision(set, verdict.pin.revision, "Deployed")}: run "convoy unpin releaseset/${set.metadata.name}${
+          formatNamespaceFlag(set)
+        }"`;
     case "Superseded": {
       const cause = verdict.wasUndone ? "after a rollback" : `before it passed ${describeStep(set, verdict.step)}`;
       return [`${superseded} ${cause}`, ...describeOtherRevisions(set, verdict.revision, goal)].join("; ");

@@ -1,6 +1,6 @@
 /** A step passes although a doubt holds one of its deletions. The later steps keep that object until it has deleted it. @module */
 import type { Release, ReleaseSet } from "../../api/mod.ts";
-import { describeStep, findReleaseStep, listSteps } from "../../api/state/mod.ts";
+import { describeStep, findReleaseStep, formatNamespaceFlag, listSteps } from "../../api/state/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { formatApplication } from "../../relations/mod.ts";
 import type { ManagedEntry } from "../../status/inventory/mod.ts";
@@ -17,9 +17,9 @@ export async function waitForEarlierSteps(
   if (!set || set.spec.strategy.commits === "Follow" || sets!.isForced(release)) return changes;
   for (const { step } of listSteps(set).slice(0, (findReleaseStep(set, release) ?? 1) - 1)) {
     for (const [entry, holder] of await findUntested(ctx, set, step, stale)) {
-      const cause = `waits until ${
-        describeStep(set, step)
-      } has deleted it: see "convoy status ${holder.metadata.name}"`;
+      const cause = `waits until ${describeStep(set, step)} has deleted it: see "convoy status ${holder.metadata.name}${
+        formatNamespaceFlag(holder)
+      }"`;
       changes.getOrInsert(entry, toDoubt(release, holder.status!.heldBy?.[0] ?? formatApplication(set), cause));
     }
   }

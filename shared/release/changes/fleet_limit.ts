@@ -11,7 +11,7 @@ import {
   type ReleaseStatus,
 } from "../../api/mod.ts";
 import { ifReadable, keyOf, type KubeObject } from "../../kube/client/mod.ts";
-import { isObservedApplication } from "../../api/state/mod.ts";
+import { formatNamespaceFlag, isObservedApplication, nameRender } from "../../api/state/mod.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
@@ -69,9 +69,13 @@ export function checkFleetLimit(
   const names = formatAffected(affected);
   return new Blocked(
     "PruneBlocked",
-    `${rendered.revision} would ${change} ${formatCount(affected.length, "object")} in the hub, more than ` +
+    `${nameRender({ release, status }, rendered)} would ${change} ${
+      formatCount(affected.length, "object")
+    } in the hub, more than ` +
       `spec.hub.maxDelete: ${max} allows: ${names}. Restore them in the source, or ` +
-      `run "convoy sync ${release.metadata.name} --confirm-prune" to proceed, which can uninstall their applications`,
+      `run "convoy sync ${release.metadata.name} --confirm-prune${
+        formatNamespaceFlag(release)
+      }" to proceed, which can uninstall their applications`,
   );
 }
 

@@ -27,6 +27,7 @@ import { decideConvertedChildren } from "./converted_children.ts";
 import { decideRemovedSets, listUnconfirmedSets } from "./removed_sets.ts";
 import { waitForObservers } from "./observers.ts";
 import { decidePausedChildren } from "./paused_children.ts";
+import { formatNamespaceFlag, nameRender } from "../../api/state/mod.ts";
 
 /** Keeps a source that renders nothing by mistake from deleting the application. */
 export function checkAllowEmpty(
@@ -122,9 +123,11 @@ export async function checkPruneLimit(
   const deleted = await selectUnprotected(ctx, entries.filter((entry) => !keepsObjects(decided.get(entry))), options);
   const unconfirmedSets = deleted.flatMap((entry) => unconfirmed.get(entry) ?? []);
   if (unconfirmedSets.length === 0) return limit;
-  const command = `"convoy sync ${ctx.release.metadata.name} --confirm-prune"`;
+  const command = `"convoy sync ${ctx.release.metadata.name} --confirm-prune${formatNamespaceFlag(ctx.release)}"`;
   const cause = limit?.blocked?.message ??
-    `${ctx.rendered.revision} would delete ${formatList(deleted.map(formatObjectRef))}. The removal of a ReleaseSet ` +
+    `${nameRender(ctx, ctx.rendered)} would delete ${
+        formatList(deleted.map(formatObjectRef))
+      }. The removal of a ReleaseSet ` +
       `always needs a confirmation: restore it in the source, or run ${command}`;
   return {
     blocked: new Blocked("PruneBlocked", `${cause}. ${formatList(unconfirmedSets.map(describeSetRemoval), 10)}`),
@@ -152,7 +155,9 @@ async function checkCounts(
   const mayExceed = entries.some(isFleet) || isOverLimit(entries.length + delayed.length, before, maxPrune);
   if (!mayExceed || isConfirmed(release, status)) return undefined;
   const deleted = await selectUnprotected(ctx, entries.filter((entry) => !keepsObjects(decided.get(entry))), options);
-  const wait = `exceeds the deletion limit, and waits for "convoy sync ${release.metadata.name} --confirm-prune"`;
+  const wait = `exceeds the deletion limit, and waits for "convoy sync ${release.metadata.name} --confirm-prune${
+    formatNamespaceFlag(release)
+  }"`;
   const changes: ChangeSet = new Map(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
   );
@@ -169,11 +174,13 @@ async function checkCounts(
     const message = "waits for the other removed objects, which exceed spec.maxPrune unless they are handed over";
     return { changes: new Map(deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message }])) };
   }
-  const message = `${rendered.revision} would delete ${deleted.length} of ${formatCount(before, "object")}, ` +
+  const message = `${nameRender(ctx, rendered)} would delete ${deleted.length} of ${formatCount(before, "object")}, ` +
     `more than spec.maxPrune: ${maxPrune} allows: ${
       formatList(deleted.map(formatObjectRef))
     }. Restore them in the source, ` +
-    `or run "convoy sync ${release.metadata.name} --confirm-prune" to delete them and any data in them`;
+    `or run "convoy sync ${release.metadata.name} --confirm-prune${
+      formatNamespaceFlag(release)
+    }" to delete them and any data in them`;
   return { blocked: new Blocked("PruneBlocked", message), changes };
 }
 

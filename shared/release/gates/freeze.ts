@@ -10,7 +10,7 @@ import {
   type ReleaseStatus,
   SYNC_REQUESTED_AT,
 } from "../../api/mod.ts";
-import { activePin, describeFreeze, haveSameRevisions, type Revisions } from "../../api/state/mod.ts";
+import { activePin, describeFreeze, haveSameRevisions, nameRender, type Revisions } from "../../api/state/mod.ts";
 import { managedEntries, recordedHooks } from "../../status/inventory/mod.ts";
 import {
   Blocked,
@@ -77,7 +77,9 @@ function describeChange(
     return "A change of the spec";
   }
   const isUnfinished = plan.scope !== "Drifted" && !isRolloutSucceeded(status) && !continuesRollout;
-  if ((plan.rollout && !isRemediation) || isUnfinished) return `The rest of the rollout of ${rendered.revision}`;
+  if ((plan.rollout && !isRemediation) || isUnfinished) {
+    return `The rest of the rollout of ${nameRender({ release, status }, rendered)}`;
+  }
   const { action, requestedAt = "" } = status.lifecycle ?? {};
   const isNewRestart = action === "Restart" && isActionRunning(status) && Date.parse(requestedAt) > Date.parse(at);
   return isNewRestart ? "The restart" : undefined;

@@ -16,6 +16,7 @@ import { keyOf } from "../../kube/client/mod.ts";
 import { clusterKey, type ReleaseSet } from "../../api/mod.ts";
 import { selectsCluster } from "../../api/releaseset/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
+import { formatNamespaceFlag } from "../../api/state/mod.ts";
 
 /** A rollout that started earlier would fail with an ownership conflict, or time out while the set waits. */
 export async function checkLeavingOwners(
@@ -57,10 +58,12 @@ export async function checkLeavingOwners(
   }
 }
 
-function describeEnd({ metadata: { name }, spec, status }: ReleaseSet): string {
-  if (spec.suspend) return `"convoy unpause releaseset/${name}"`;
+function describeEnd(set: ReleaseSet): string {
+  const { metadata: { name }, spec, status } = set;
+  const flag = formatNamespaceFlag(set);
+  if (spec.suspend) return `"convoy unpause releaseset/${name}${flag}"`;
   const needsApproval = findCondition(status?.conditions, "DeletionBlocked")?.status === "True";
-  return needsApproval ? `"convoy approve ${name} --deletion"` : "its spec.deletionDelay";
+  return needsApproval ? `"convoy approve ${name} --deletion${flag}"` : "its spec.deletionDelay";
 }
 
 /** Keeps an uninstall from deleting what another Release may take over. */

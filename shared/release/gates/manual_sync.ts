@@ -11,6 +11,7 @@ import {
   describeImages,
   describeRolledBack,
   findChangedImages,
+  formatNamespaceFlag,
   haveSameRevisions,
   isRolledBack,
   listOverwrites,
@@ -46,11 +47,12 @@ export async function checkApproval(
   }
   if (status.overwrites?.renderRef === renderRef) {
     const { name } = release.metadata;
+    const flag = formatNamespaceFlag(release);
     return new Blocked(
       "WaitingForSync",
       `The cluster has objects of ${LOST_RELEASE}. Revision ${revision} would change ${
         listOverwrites(status.overwrites)
-      }. Review it with "convoy diff ${name}", and deploy it with "convoy sync ${name} --revision ${renderRef}"`,
+      }. Review it with "convoy diff ${name}${flag}", and deploy it with "convoy sync ${name} --revision ${renderRef}${flag}"`,
     );
   }
   if (release.spec.syncPolicy !== "Manual") return undefined;

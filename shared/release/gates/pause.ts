@@ -13,12 +13,13 @@ import {
 import { getDisposableNamespace } from "../../cluster/apply/mod.ts";
 import { managedEntries, recordedHooks } from "../../status/inventory/mod.ts";
 import type { PendingRollout } from "../desired/mod.ts";
-import { activePin } from "../../api/state/mod.ts";
+import { activePin, nameAppliedRender } from "../../api/state/mod.ts";
 
 export function checkPause({ release, status }: Uses<"release" | "status">): Blocked | undefined {
   if (!release.spec.suspend) return undefined;
   if (isDeletionPaused(release)) return holdUninstall(release);
-  const last = status.source ? `; last applied revision: ${status.source.revision}` : "";
+  const applied = nameAppliedRender({ ...release, status });
+  const last = applied ? `; last applied revision: ${applied}` : "";
   return new Blocked("Suspended", `The Release is paused: spec.suspend is true${last}`);
 }
 

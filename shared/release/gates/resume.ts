@@ -5,6 +5,7 @@ import { Blocked, FAST_POLL_MS, isActionRunning } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import { overridesDigest, type PendingRollout, settingsDigest } from "../desired/mod.ts";
 import { holdsWorkloads, selectRolloutHooks } from "../diff/mod.ts";
+import { formatNamespaceFlag } from "../../api/state/mod.ts";
 
 export function checkResumed(
   { release, status, wallTime }: Uses<"release" | "status" | "wallTime">,
@@ -33,6 +34,9 @@ export function checkResumed(
   const message =
     `The rollout of ${rendered.revision} waits until the workloads run, because its ${hook.phase} hooks may need them`;
   return release.spec.desiredState === "Suspended"
-    ? new Blocked("WaitingForResume", `${message}: run "convoy resume ${release.metadata.name}"`)
+    ? new Blocked(
+      "WaitingForResume",
+      `${message}: run "convoy resume ${release.metadata.name}${formatNamespaceFlag(release)}"`,
+    )
     : new Blocked("WaitingForResume", message, FAST_POLL_MS);
 }

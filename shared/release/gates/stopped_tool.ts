@@ -1,6 +1,6 @@
 /** Keeps a switched Release from applying while the other tool deploys its application again. @module */
 import { formatOrigin } from "../../api/mod.ts";
-import { readDeployer, TOOL_NAMES } from "../../api/state/mod.ts";
+import { formatNamespaceFlag, readDeployer, TOOL_NAMES } from "../../api/state/mod.ts";
 import { readToolState } from "../../convert/follow/tool_state.ts";
 import { Blocked, createToolConnector, FAST_POLL_MS, readOrigin, type TargetDeps } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
@@ -19,7 +19,7 @@ export async function checkToolIsStopped(
   const origin = release.spec.convertedFrom!;
   const title = formatOrigin(origin);
   const tool = TOOL_NAMES[origin.tool];
-  const command = `"convoy switch ${release.metadata.name}"`;
+  const command = `"convoy switch ${release.metadata.name}${formatNamespaceFlag(release)}"`;
   if (found.live) {
     const message = `${tool} deploys ${title} again, so Convoy applies nothing. To stop it, run ${command}. ` +
       `To leave the application to ${tool}, add --back`;

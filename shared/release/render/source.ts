@@ -19,6 +19,7 @@ import {
   findUnnamedImages,
   formatRepositoryFailure,
   isCurrent,
+  nameAppliedRender,
   outlastsFailure,
   pickRevisions,
   type Revisions,
@@ -206,7 +207,8 @@ function describeSuspension({ spec }: { spec: { suspend: boolean } }): string {
 
 /** Returns a message suffix that names the revision that remains applied, or "" if there is none. */
 export function describeApplied(release: Release): string {
-  return release.status?.source ? `; revision ${release.status.source.revision} remains applied` : "";
+  const applied = nameAppliedRender(release);
+  return applied ? `; revision ${applied} remains applied` : "";
 }
 
 /**

@@ -10,6 +10,7 @@ import {
 import {
   type Evidence,
   findRolloutResult,
+  formatNamespaceFlag,
   hadRolledOut,
   hasExpired,
   hasNothingToCheck,
@@ -219,7 +220,7 @@ function describeDoubt({ release: { metadata, spec }, mode, holds }: ReleaseStat
   if (spec.pin) return "is pinned or rolled back";
   if (spec.suspend) return "is paused";
   if ((spec.desiredState ?? "Running") !== "Running") {
-    return `is stopped or retired until convoy resume ${metadata.name}`;
+    return `is stopped or retired until convoy resume ${metadata.name}${formatNamespaceFlag({ metadata })}`;
   }
   if (spec.observeOnly) return "only observes";
   return holds.includes("Mutated") ? "is mutated" : undefined;

@@ -15,7 +15,13 @@ import {
   SET_UPDATED_AT,
 } from "../../api/mod.ts";
 import { type ReleaseContent, specContains } from "../../api/releaseset/mod.ts";
-import { parseStepRevision, readFreeze, readReleaseState, type StepRevision } from "../../api/state/mod.ts";
+import {
+  nameCommits,
+  parseStepRevision,
+  readFreeze,
+  readReleaseState,
+  type StepRevision,
+} from "../../api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../base/json/mod.ts";
 import { isKubeMessage, isOlder } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -289,9 +295,10 @@ function observeRelease(
   member.isGiven = member.current || live.metadata.annotations?.[SET_REVISION] === member.digest;
   // A Release that waits for this update still runs its previous revision, so it must not count as unavailable.
   if (!member.current && awaitsTemplate(live)) member.awaitsSync = true;
+  member.stallCause &&= nameCommits(input.set, member.stallCause);
   if (isHeld) member.excluded = "Held";
   else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
-    report(member, cause.reason, cause.message);
+    report(member, cause.reason, nameCommits(input.set, cause.message));
     const { commits } = live.status?.failures?.find(({ reason }) => reason === "RenderFailed") ?? {};
     if (cause.reason === "RenderFailed" && commits?.length === 1) {
       Object.assign(member.problem!, { introducedBy: commits[0] });

@@ -5,6 +5,7 @@ import { formatClusters, hasClusterRolledOut, hasRestore, participates, type Ste
 import { isClusterOutdated } from "./gates.ts";
 import { mayUpdate } from "./rollout.ts";
 import type { ClusterState, Reason, ReleaseEvidence } from "./types.ts";
+import { formatNamespaceFlag } from "../../api/state/mod.ts";
 
 const GATES: Partial<Record<Reason, string>> = {
   WaitingForApproval: "waiting for approval",
@@ -76,7 +77,7 @@ export function describeWithdrawn({ context, clusters, isPinned, targets }: Step
   if (affected.length === 0) return undefined;
   const revision = findWithdrawn(affected[0]!);
   return `The stopped revision ${revision} is already on ${formatClusters(affected)}: ` +
-    `convoy rollback releaseset/${input.name} --step ${index + 1} undoes that`;
+    `convoy rollback releaseset/${input.metadata.name} --step ${index + 1}${formatNamespaceFlag(input)} undoes that`;
 }
 
 /** Names the clusters to which a rollback gives another revision than the step's. */

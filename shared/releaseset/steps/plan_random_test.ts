@@ -104,7 +104,7 @@ class Simulation {
     this.noteSoaks();
     const views = new Map<string, ClusterState[]>();
     const plan = planRollout({
-      name: "web",
+      metadata: { name: "web" },
       spec: this.spec,
       progress: this.progress,
       observe: (revision) => views.get(revision) ?? views.set(revision, this.observe(revision)).get(revision)!,

@@ -98,7 +98,7 @@ function run({ members, strategy = {}, extra = {} }: Case): Plan {
   const finished = extra.finishedAt && { finishedAt: iso(extra.finishedAt), passedSteps: steps.length };
   const revision = { revision: "a1", createdAt: iso(NOW), renderRef: "render", passedSteps: 0, ...finished };
   return planRollout({
-    name: "web",
+    metadata: { name: "web" },
     spec: {
       strategy: { maxUnavailable: 2, onFailure: "Stop", unreachableTimeout: "10m", commits: "Step", ...strategy },
       approvals: { step: { revision: "a1", step: extra.approved ?? 0 } },

@@ -1,6 +1,6 @@
 /** Advances the revision that a step has started: it updates the clusters, collects the evidence and passes. @module */
 import { isGateEdit } from "../../api/history/mod.ts";
-import { findSkip, LOST_RELEASE, type StepSkip } from "../../api/state/mod.ts";
+import { findSkip, formatNamespaceFlag, LOST_RELEASE, type StepSkip } from "../../api/state/mod.ts";
 import { formatCount } from "../../base/format/mod.ts";
 import { findStepApproval } from "./approvals.ts";
 import {
@@ -242,7 +242,9 @@ function update(
   const requeueAt = timeouts.length > 0 ? Math.min(...timeouts) : undefined;
   if (outdated.length === 0 && unfinished.every(({ awaitsSync }) => awaitsSync)) {
     const message = unfinished.some(({ overwrites }) => overwrites)
-      ? `The Releases on ${formatClusters(unfinished)} wait for "convoy sync --rebuilt", because they would change ` +
+      ? `The Releases on ${formatClusters(unfinished)} wait for "convoy sync --rebuilt${
+        formatNamespaceFlag(context.input)
+      }", because they would change ` +
         `the objects of ${LOST_RELEASE}`
       : `Waiting for convoy sync of the Releases on ${formatClusters(unfinished)}`;
     return { reason: "WaitingForSync", message, requeueAt };

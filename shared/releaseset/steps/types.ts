@@ -1,6 +1,7 @@
 /** The input and the result of the planner. All times are in ms since the epoch. @module */
 import type {
   CheckStatus,
+  ReleaseSet,
   ReleaseSetSpec,
   ReleaseSetStatus,
   SetHistoryEntry,
@@ -148,8 +149,8 @@ export const REMOVED_MARK = "\0removed";
 export type RollbackComparison = boolean | "Loading" | "Unknown";
 
 export interface PlanInput {
-  /** The name of the set, for the commands in messages. */
-  name: string;
+  /** Names the set in the commands that messages suggest. */
+  metadata: Pick<ReleaseSet["metadata"], "name" | "namespace">;
   spec: Pick<ReleaseSetSpec, "strategy" | "approvals" | "pins" | "fixes" | "suspend">;
   /** The expiries that stay in effect if the clock is set back. */
   status?: Pick<ReleaseSetStatus, "expired"> | undefined;

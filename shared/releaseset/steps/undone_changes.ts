@@ -1,6 +1,6 @@
 /** Keeps changes that were rolled back or reverted from a step, whichever revision contains them. @module */
 import type { SetRevisionStatus, StepStatus } from "../../api/mod.ts";
-import { formatStepFlags, type StepApproval } from "../../api/state/mod.ts";
+import { formatNamespaceFlag, formatStepFlags, type StepApproval } from "../../api/state/mod.ts";
 import type { StepContext } from "./context.ts";
 import { isClusterOutdated } from "./gates.ts";
 import { compareWithRollback, findBase } from "./rollback_end.ts";
@@ -74,5 +74,7 @@ export function describeWithheld({ input, record: { status: { step, withheld } }
     return `Revision ${revision} is not deployed, because the newest revision reverts changes of it`;
   }
   return `Revision ${revision} still has changes that were rolled back, so the step waits for a fix. ` +
-    `If it needs none, run convoy unpin releaseset/${input.name}${formatStepFlags(input, step, revision)}`;
+    `If it needs none, run convoy unpin releaseset/${input.metadata.name}${formatStepFlags(input, step, revision)}${
+      formatNamespaceFlag(input)
+    }`;
 }

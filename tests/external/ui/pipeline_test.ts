@@ -47,7 +47,7 @@ async function checkBothWidths(page: Page, name: string): Promise<void> {
 Deno.test("an approver finds, approves and rolls back a step of a long pipeline, and a viewer follows it", async () => {
   await using system = await startSystem({ clusters: ["dev", CANARY, ...PRODUCTION] });
   await using browser = await startBrowser();
-  await system.repository.commit(createManifests("1"), "Open the shop");
+  const first = await system.repository.commit(createManifests("1"), "Open the shop");
   await system.addRepository();
   const applySet = (name: string, path: string, names: string[], steps?: object[]): Promise<unknown> =>
     system.apply(RELEASE_SETS, {
@@ -171,5 +171,11 @@ Deno.test("an approver finds, approves and rolls back a step of a long pipeline,
   await dev.getByRole("listitem").getByText("Progressing", { exact: true }).waitFor();
   await dev.getByText("1 of 1 updated, 0 ready").waitFor();
   await production.getByText("5 not updated", { exact: true }).waitFor();
+  const split = new RegExp(`${broken.slice(0, 7)} on 1 of 6 clusters, ${first.slice(0, 7)} on 5$`);
+  await assertReadable(production.getByText(split));
+  await production.scrollIntoViewIfNeeded();
   await checkBothWidths(page, "pipeline-broken");
+  await page.getByRole("link", { name: "ReleaseSets" }).first().click();
+  await assertReadable(page.getByRole("row", { name: SET }).getByText(split));
+  await checkBothWidths(page, "pipeline-list-halfway");
 });

@@ -4,6 +4,7 @@ import type { ReleaseSet } from "../../kinds/types.ts";
 import { listActivePins, listSteps, type StepPin } from "./promotion.ts";
 import { describeRevision, describeStep, formatStepFlags, getRevision, isNewerRevision } from "./set_actions.ts";
 import { findLatestPass, locatePin } from "./set_records.ts";
+import { formatNamespaceFlag } from "../deployer.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status"> & Partial<Pick<ReleaseSet, "metadata">>;
 
@@ -108,10 +109,11 @@ function planNamedReturn(
   revision: string,
   now: number,
 ): SetRollback | string {
+  const name = set.metadata?.name ?? "NAME";
   const refuse = (cause: string, step = steps.length === 1 ? steps[0] : undefined): string =>
     `revision ${describeRevision(set, revision)} ${cause}. To deploy or hold it anyway, run "convoy pin ` +
-    `releaseset/${set.metadata?.name ?? "NAME"}${
-      step ? formatStepFlags(set, step, revision) : ` --revision ${revision}`
+    `releaseset/${name}${step ? formatStepFlags(set, step, revision) : ` --revision ${revision}`}${
+      formatNamespaceFlag(set)
     }"`;
   const rollback: SetRollback = { revision, pins: [], exceptions: [], returned: [] };
   let isEarlier = false;

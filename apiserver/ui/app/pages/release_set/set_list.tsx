@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useCallback, useMemo } from "preact/hooks";
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
+  describeDeployed,
   formatSetVersions,
   listStepClusters,
   listSteps,
@@ -134,6 +135,11 @@ function Status(application: FleetApplication): JSX.Element {
   return (
     <>
       {!isOnlyApproval && <span class="muted" title={text}>{text}</span>}
+      {listSteps(set).filter(({ deployed }) => deployed).map((step) => (
+        <div key={step.step} class="step-deployed small">
+          <bdi>{formatStepName(set, step)}</bdi>: {describeDeployed(set, step)}
+        </div>
+      ))}
       {steps.map((step) => (
         <div key={step.step} class="open-approval">
           <div>

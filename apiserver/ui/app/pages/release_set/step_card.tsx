@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import type { Cluster, ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
+  describeDeployed,
   describeStep,
   formatStepState,
   getFinalStep,
@@ -63,6 +64,7 @@ export function StepCard({ set, step, actions, clusters, releases }: StepCardPro
       </div>
       <div class="step-part">
         {revision ? <Revision set={set} id={revision} current={step} /> : <p class="muted">No version yet</p>}
+        {step.deployed && <p class="step-deployed small">{describeDeployed(set, step)}</p>}
       </div>
       <div class="step-part">
         <StepClusters set={set} step={step} releases={releases} />

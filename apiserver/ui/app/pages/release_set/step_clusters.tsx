@@ -5,6 +5,7 @@ import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import { SET_NEXT } from "../../../../../shared/api/browser/mod.ts";
 import {
   listStepClusters,
+  nameCommits,
   OVERALL_STATES,
   parseStepRevision,
   shortenCause,
@@ -52,7 +53,12 @@ function listMembers(set: ReleaseSet, step: StepStatus, releases: ReleasesByClus
     const rank = OVERALL_STATES.indexOf(first.state);
     const isOutdated = own.some((release) => lacksVersion(step, release));
     if (first.state === "Ready" && isOutdated) return { ...member, rank: rank - 0.5, state: "Not updated" };
-    const cause = first.state === "Ready" ? undefined : first.findings[0];
+    const finding = first.state === "Ready" ? undefined : first.findings[0];
+    const cause = finding && {
+      ...finding,
+      message: nameCommits(set, finding.message),
+      summary: finding.summary && nameCommits(set, finding.summary),
+    };
     const word = first.state === "Waiting" && cause ? formatReason(cause.reason) : first.state;
     return { ...member, rank, cause, state: isOutdated ? `${word}, not updated` : word, tone: TONES[first.state] };
   });

@@ -40,6 +40,12 @@ Deno.test("a set's messages name the page's buttons in place of commands and fie
       'The newest version, 2222222 "Fix (a), b" by Ann, still has it',
     [`If it needs no further fix, run "convoy unpin ${target} --revision ${ONLY} -n shop"`]:
       "If it needs no further fix, select it below as the version with the fix",
+    [`run convoy pin ${target} -n shop --revision ${ONLY}, and then convoy unpin ${target} -n shop. Next`]:
+      "Choose Pin queued, and then Unpin. Next",
+    [`Or run convoy unpin ${target} --revision ${ONLY} -n my-shop`]: "Or choose Name as fix",
+    "So convoy rollback releaseset/web --step 2 -n shop undoes that": "So Roll back undoes that",
+    'So run "convoy sync web --confirm-prune -n shop"': "So confirm the prune",
+    "So name it with convoy unpin web --revision FIX -n shop": "So name it as the fix",
     "The rollout is suspended by spec.suspend": "The rollout is paused",
     "No window in spec.strategy.steps[1].windows is open": "No deployment window is open",
   };
