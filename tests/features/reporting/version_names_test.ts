@@ -20,6 +20,8 @@ testFleet("a rollout that stops halfway names both versions, and no other applic
       return describeDeployed(set, listSteps(set)[0]!) ?? "";
     }, new RegExp(`^${text}$`));
   }
+  // Convoy knows what a commit changes only after its first fetch.
+  await fleet.run(10);
   const first = await change("1");
   await fleet.applySet("web", { ...inGit("web"), syncPolicy: "Manual" }, { strategy: { maxUnavailable: "100%" } });
   await fleet.until(() => readApplied("c2"), /^WaitingForSync/);
