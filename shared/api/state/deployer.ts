@@ -5,6 +5,7 @@ import { OWNER_ANNOTATION } from "../metadata_keys.ts";
 import { parseCommit } from "../queries/revision.ts";
 import { describeCommit } from "./commit_report.ts";
 import { DEPLOYER_GROUPS, formatOrigin, TOOL_NAMES } from "./conversion.ts";
+import { formatNamespaceFlag } from "./namespace_flag.ts";
 
 /** The reason that is shown while neither tool deploys an application, and no switch is in progress. */
 export const NO_DEPLOYER = "NoDeployer";
@@ -124,12 +125,6 @@ export function hasReturnedToTool(release: Release): boolean {
 /** Returns a sentence without a period that names the command for an application that has returned to its tool. */
 export function describeNewSwitch(release: Release): string {
   return `To switch it again, run "convoy switch ${release.metadata.name}${formatNamespaceFlag(release)}"`;
-}
-
-/** Returns the flag that a suggested command needs outside the default namespace, with a leading space. */
-export function formatNamespaceFlag({ metadata }: { metadata?: { namespace?: string | undefined } }): string {
-  const { namespace = "default" } = metadata ?? {};
-  return namespace === "default" ? "" : ` -n ${namespace}`;
 }
 
 /** Presents an application that lacks a deployer like a failed condition. */

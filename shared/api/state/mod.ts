@@ -28,6 +28,7 @@ export * from "./sets/archived_revisions.ts";
 export * from "./sets/promotion.ts";
 export * from "./questions.ts";
 export * from "./named_version.ts";
+export * from "./namespace_flag.ts";
 export * from "./references.ts";
 export * from "./release_state.ts";
 export * from "./restore_gap.ts";

@@ -6,7 +6,7 @@ import { reasonHas } from "./applied_reasons.ts";
 import { activePin } from "./expiry.ts";
 import { isCurrent } from "./is_current.ts";
 import { findPendingRevision, readReleaseState, type ReleaseState, type StoredCondition } from "./release_state.ts";
-import { formatNamespaceFlag } from "./deployer.ts";
+import { formatNamespaceFlag } from "./namespace_flag.ts";
 
 /** What a Release must have reached. `RolledOut` is `Healthy` and a successful rollout. */
 export type Milestone = "Applied" | "Healthy" | "RolledOut";

@@ -4,7 +4,7 @@ import type { ReleaseSet } from "../../kinds/types.ts";
 import { listActivePins, listSteps, type StepPin } from "./promotion.ts";
 import { describeRevision, describeStep, formatStepFlags, getRevision, isNewerRevision } from "./set_actions.ts";
 import { findLatestPass, locatePin } from "./set_records.ts";
-import { formatNamespaceFlag } from "../deployer.ts";
+import { formatNamespaceFlag } from "../namespace_flag.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status"> & Partial<Pick<ReleaseSet, "metadata">>;
 

@@ -1,0 +1,7 @@
+/** Makes a suggested command act on the intended object. @module */
+
+/** Returns the flag that a suggested command needs outside the default namespace, with a leading space. */
+export function formatNamespaceFlag({ metadata }: { metadata?: { namespace?: string | undefined } }): string {
+  const { namespace = "default" } = metadata ?? {};
+  return namespace === "default" ? "" : ` -n ${namespace}`;
+}
