@@ -23,7 +23,10 @@ export function nameAppliedRender(release: Release): string | undefined {
  * name only when its rollout starts, so the message of one that waits or cannot render has the pinned commit.
  */
 export function nameCommits({ status }: Pick<ReleaseSet, "status">, message: string): string {
-  return (status?.revisions ?? []).flatMap(({ sources = [] }) => sources).reduce((text, { revision, changedBy }) => {
+  const all = (status?.revisions ?? []).flatMap((
+    { sources = [], original },
+  ) => [...sources, ...original?.sources ?? []]);
+  return all.reduce((text, { revision, changedBy }) => {
     const [pinned, name] = [revision, changedBy?.revision].map(parseCommit);
     return pinned && name ? text.replaceAll(pinned, name) : text;
   }, message);
