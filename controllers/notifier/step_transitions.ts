@@ -16,6 +16,7 @@ import {
   formatApproveCommand,
   formatShortHeadline,
   formatStepVersions,
+  getRevision,
   hasCurrentSteps,
   listNamingSources,
   listSteps,
