@@ -34,8 +34,8 @@ import { watchParentSyncs } from "./parent_syncs.ts";
 import { findChildEntry, findWaitingParents, listGitChanges, listStalledParents } from "./parents.ts";
 
 export const NO_REFRESH = "Argo CD has not refreshed the Application; check that its application controller runs";
-/** How long an undo waits for a parent's sync. It fits into the time limit of a cleanup. */
-const UNDO_WAIT_MS = 15_000;
+/** How long a stop or its undo waits for a parent's sync. It fits into the time limit of a cleanup. */
+const PARENT_SYNC_MS = 15_000;
 
 /** What the parents that keep running mean for a stop. */
 interface Parents {
@@ -53,7 +53,6 @@ export function planStop(
     gitChanges: [...listGitChanges(installation, application, context.selected)],
   },
 ): Part {
-  const { client } = installation;
   const title = formatTitle(application);
   if (application.metadata.deletionTimestamp) {
     const fix = isStopped(application) ? "Use --finish to complete that without a cascade." : "Wait until it is gone.";
@@ -71,7 +70,7 @@ export function planStop(
     blockers,
     gitChanges,
     notes: [...context.root ? [] : listNotes(installation, application), ...disconnects ? [] : [warning]],
-    steps: [disable, skipReconciliation(client, application, disconnects, disable, context)],
+    steps: [disable, skipReconciliation(installation, application, disconnects, disable, context)],
   };
 }
 
@@ -162,7 +161,7 @@ function createUndo(installation: Installation, before: Application, { lease, cl
     if (live.metadata.deletionTimestamp) return { failed: `${formatTitle(live)} is being deleted` };
     await undoStop(client, live, before);
     if (findParentSync) return { done: true };
-    findParentSync = watchParentSyncs(installation, before, clock, UNDO_WAIT_MS);
+    findParentSync = watchParentSyncs(installation, before, clock, PARENT_SYNC_MS);
     return { pending: "a parent may write the stop again" };
   };
 }
@@ -186,16 +185,20 @@ async function undoStop(client: KubeClient, live: Application, before: Applicati
 }
 
 function skipReconciliation(
-  client: KubeClient,
+  installation: Installation,
   planned: Application,
   disconnects: boolean,
   disable: Step,
   context: SwitchContext,
 ): Step {
+  const { client } = installation;
   let isRepeating = false;
+  let findParentSync: ReturnType<typeof watchParentSyncs> | undefined;
   return {
     description: `Make Argo CD skip ${formatTitle(planned)}, and remove its finalizers`,
     async advance(signal, warn) {
+      const pending = await findParentSync?.(signal);
+      if (pending) return { pending };
       const application = await client.get<Application>(APPLICATIONS, planned.metadata, { signal });
       if (isRepeating || isReverted(application, context)) {
         const progress = await disable.advance(signal, warn);
@@ -206,6 +209,8 @@ function skipReconciliation(
       if (busy) return busy;
       if (isSkipped(application) && !hasHarmfulFinalizers(application)) return { done: true };
       await skip(client, application, disconnects);
+      // A parent's sync that has already started can write the Application as it was before.
+      if (context.root) findParentSync = watchParentSyncs(installation, planned, context.clock, PARENT_SYNC_MS);
       return { pending: "the Application is not stopped yet" };
     },
   };

@@ -116,3 +116,27 @@ testParents("an application without an inventory switches only if it is deployed
   await argo.run("switch restore.c1 --yes");
   assert.equal((await argo.cluster.get(jobs, metadata)).metadata.uid, metadata.uid);
 });
+
+testParents("a stop is written again if a running sync of the parent removes it", app("cart", "1"), async (argo) => {
+  const skip = "argocd.argoproj.io/skip-reconcile";
+  const isSkipped = async (): Promise<boolean> =>
+    (await argo.cluster.get<Application>(APPLICATIONS, KEY)).metadata.annotations?.[skip] === "true";
+  const operationState = { phase: "Running", startedAt: "2027-01-01T00:00:00Z" };
+  await argo.patchApplication("root", { operation: { sync: {} }, status: { operationState } });
+  let ticks = 0;
+  argo.onTick = async () => {
+    if (!await isSkipped() || ++ticks !== 5) return;
+    await argo.patchApplication("cart", { metadata: { annotations: { [skip]: null } } });
+    await argo.patchApplication("root", { operation: null, status: { operationState: { phase: "Succeeded" } } });
+  };
+  await argo.run("switch cart.c1 --yes");
+  while (ticks < 5) await argo.onTick();
+  assert.equal(await isSkipped(), true);
+});
+
+testParents("a parent whose sync never ends does not prevent a switch", app("cart", "1"), async (argo) => {
+  const operationState = { phase: "Running", startedAt: "2027-01-01T00:00:00Z" };
+  await argo.patchApplication("root", { operation: { sync: {} }, status: { operationState } });
+  await argo.run("switch cart.c1 --yes --timeout 30");
+  assert.equal((await argo.listWriters())["cart"], "Convoy");
+});
