@@ -60,7 +60,7 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
     revision: set.status?.revision,
     steps: listShownSteps(set).map((status) => ({
       ...status,
-      ...summarizeRevision(set, status.revision, "Deployed"),
+      ...summarizeRevision(set, status.revision, status),
       versions: formatRunningVersions(set, status),
       pin: pins.find(({ step }) => step === status.step),
     })),

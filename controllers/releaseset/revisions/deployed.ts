@@ -1,15 +1,16 @@
-/** Counts the clusters of each step by the revision that their Releases have rolled out. @module */
-import { activeRender, SET_REVISION, type StepStatus } from "../../../shared/api/mod.ts";
+/** Records which versions the Releases of each step have rolled out. @module */
+import { activeRender, parseCommit, SET_REVISION, type StepStatus } from "../../../shared/api/mod.ts";
+import { findVersion, listNamingSources, type NamedVersion } from "../../../shared/api/state/mod.ts";
 import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
 import type { Fleet } from "../fleet.ts";
 
 const MAX_OTHERS = 3;
 
-/** Sets `deployed` in the steps of which a cluster lacks the step's revision. */
+/** Sets `deployed` in the steps of which a cluster lacks the step's revision, and `madeBy` in the others. */
 export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet, plan: Plan): StepStatus[] {
   const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
-  return steps.map(({ deployed: _, ...status }) => {
+  return steps.map(({ deployed: _, madeBy: __, ...status }) => {
     const { step, revision } = status;
     if (!revision) return status;
     const clusters = (byStep.get(step) ?? []).map(([cluster]) => fleet.find(revision, cluster)!.members)
@@ -23,7 +24,10 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
         return behind ? findRevision(behind, earlier, fleet) : revision;
       });
     const count = found.filter((one) => one === revision).length;
-    if (count === clusters.length) return status;
+    if (count === clusters.length) {
+      const madeBy = findMakingCommit(plan, revision, clusters.flat());
+      return madeBy ? { ...status, madeBy } : status;
+    }
     const others = [...Map.groupBy(found.filter((one) => one && one !== revision), (one) => one!)]
       .map(([revision, { length }]) => ({ revision, clusters: length }))
       .sort((a, b) => b.clusters - a.clusters);
@@ -32,6 +36,24 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
     const revisions = rest > 0 ? [...listed, { clusters: rest }] : listed;
     return { ...status, deployed: { clusters: clusters.length, revisions } };
   });
+}
+
+/** Returns the commit of the Releases' latest rollout, unless one of them is named after a commit of the revision itself. */
+function findMakingCommit({ progress }: Plan, id: string, members: readonly ObservedMember[]): StepStatus["madeBy"] {
+  const own = progress.revisions.find(({ revision }) => revision === id);
+  const [source, ...others] = own?.sources?.filter(({ kind }) => kind === "GitRepository") ?? [];
+  if (!source || others.length > 0) return undefined;
+  const named = listNamingSources({ status: { revisions: [own!] } }, id, "Deployed");
+  const followed = parseCommit(named.findLast(({ kind }) => kind === "GitRepository")?.revision);
+  let latest: (NamedVersion & { startedAt: string }) | undefined;
+  for (const { live } of members) {
+    const rollout = live?.spec.source.git && !live.spec.observeOnly ? live.status?.history?.at(-1) : undefined;
+    const version = rollout && findVersion(live!, rollout);
+    if (!version || parseCommit(version.revision) === followed) return undefined;
+    if (!latest || rollout.startedAt > latest.startedAt) latest = { ...version, startedAt: rollout.startedAt };
+  }
+  const { kind, name, namespace } = source;
+  return latest && { kind, name, namespace, revision: latest.revision, commit: latest.commit };
 }
 
 function isDeployed({ live }: ObservedMember): boolean {

@@ -216,7 +216,7 @@ function listCommits({ commits, headCommit, baseCommit }: PlanReport): ReviewedC
   return headCommit && headCommit !== baseCommit ? [{ revision: headCommit }] : [];
 }
 
-/** Returns a text such as `Commit 1a2b3c4d: Fix the cart (Ann)`. */
+/** Returns a text such as `Commit 1a2b3c4d: Fix the cart (renovate)`. */
 export function describeCommit(
   { revision, subject, author }: ReviewedCommit,
   quote: (text: string) => string = String,

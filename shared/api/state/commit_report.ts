@@ -136,7 +136,7 @@ export function describeKnownBranch({ repository, branch, since }: KnownBranch):
   return `Convoy knows ${branch ? `${branch} of ` : ""}GitRepository ${repository} since ${describeCommit(since)}.`;
 }
 
-/** Returns a text such as `4f2a9c1 "Fix the cart" by Ann`. */
+/** Returns a text such as `4f2a9c1 "Fix the cart" by renovate`. */
 export function describeCommit({ sha, subject, author }: CommitInfo): string {
   return [sha.slice(0, MIN_HASH_LENGTH), subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
 }

@@ -1,7 +1,7 @@
 /** A commit is named only for what it has changed, and only where it has arrived. */
 import assert from "node:assert/strict";
 import { getRevision, listSetVersions, summarizeRevision } from "../../../shared/api/state/mod.ts";
-import type { SimulatedFleet } from "../../harness/simulated_fleet.ts";
+import { inGit, type SimulatedFleet } from "../../harness/simulated_fleet.ts";
 import { APPROVAL, type OnCall, ROLLBACK, testIncident, UNPIN, version } from "../incidents/on_call.ts";
 import { folder, inOwnNamespace, testShop } from "./shop.ts";
 
@@ -102,4 +102,20 @@ testIncident("a revert names a version that the set no longer retains", GATED, a
   for (let tag = 3; getRevision(await fleet.getSet("web"), id)?.renderRef; tag++) await team.ship(version(`${tag}`));
   const revert = await team.ship(version("2"));
   await expectNames(team, revert, revert);
+});
+
+const FOLDERS = {
+  ...GATED,
+  files: { ...version("1", "web/c1"), ...version("1", "web/c2") },
+  template: inGit("web/${{ cluster.name }}"),
+};
+
+testIncident("a commit to another step's folder does not rename a step", FOLDERS, async (team) => {
+  const both = await team.ship({ ...version("2", "web/c1"), ...version("2", "web/c2") });
+  const staging = await team.stage(version("3", "web/c1"));
+  await team.expectState(/^Succeeded/);
+  await expectNames(team, staging, both);
+  const prod = await team.ship(version("3", "web/c2"));
+  await expectNames(team, staging, prod);
+  await team.expect("3 3");
 });

@@ -145,8 +145,8 @@ export function listShownSources(revision: SetRevisionStatus | undefined): NonNu
   return [revision?.specSource ?? [], revision?.sources ?? []].flat().map(withChangingCommit);
 }
 
-/** `Deployed` stands for a revision that a step has or returns to. */
-export type RevisionPlace = "Deployed" | SetHistoryEntry | undefined;
+/** `Deployed` stands for a revision that a step has or returns to, and a step's status for the one that it has now. */
+export type RevisionPlace = "Deployed" | StepStatus | SetHistoryEntry | undefined;
 
 /**
  * Returns the sources that name a revision. What is deployed has the name of the commit that it is rendered from, which a
@@ -157,6 +157,11 @@ export function listNamingSources(
   id: string | undefined,
   place?: RevisionPlace,
 ): NonNullable<SetRevisionStatus["sources"]> {
+  if (typeof place === "object" && "state" in place) {
+    const sources = listNamingSources(set, id, "Deployed");
+    const followed = sources.findLastIndex(({ kind }) => kind === "GitRepository");
+    return place.madeBy && followed >= 0 ? sources.with(followed, place.madeBy) : sources;
+  }
   const revision = getRevision(set, id);
   const entry = place === "Deployed" ? undefined : place;
   const original = place && entry?.trigger !== "Promotion" ? revision?.original : undefined;
@@ -183,7 +188,7 @@ export function formatRangeEnd(step: number, id: string): string {
   return `${step}/${id}`;
 }
 
-/** Returns a text such as `3c1f0a9b2d4e (4f2a9c1 "Fix the cart" by Ann)`. */
+/** Returns a text such as `3c1f0a9b2d4e (4f2a9c1 "Fix the cart" by renovate)`. */
 export function describeRevision(
   set: Pick<ReleaseSet, "status">,
   id: string,

@@ -1,5 +1,7 @@
 /** Rewords the phrases that the controllers write for users of kubectl and the CLI. @module */
 
+const PIN_QUEUED = "choose Pin queued, and then Unpin";
+
 /**
  * A stored message has no typed parts, so these are fixed phrases with the same meaning. A field path stays if the user
  * has to edit that field, and a command stays if the UI has no button for it.
@@ -34,11 +36,8 @@ const PHRASES: [RegExp, string][] = [
   [/\b(from|with|in|match|matches) the [Rr]ender\b/g, "$1 the manifests"],
   // The messages of a ReleaseSet.
   [/run convoy approve --skip/g, "choose Skip"],
-  [
-    /run convoy pin releaseset\/.*?, and then convoy unpin \S+ --step [\w.-]*\w( -n [\w-]+)?/g,
-    "choose Pin queued, and then Unpin",
-  ],
-  [/pin the step to revision \w+ and then unpin it/g, "choose Pin queued, and then Unpin"],
+  [/run convoy pin releaseset\/.*?, and then convoy unpin \S+ --step [\w.-]*\w( -n [\w-]+)?/g, PIN_QUEUED],
+  [/pin the step to revision \w+ and then unpin it/g, PIN_QUEUED],
   [/run convoy unpin releaseset\/\S+ --step \S+ --revision \w+( -n [\w-]+)?/g, "choose Name as fix"],
   [/(?<=no further fix, )run "convoy unpin releaseset\/[^"]+"/g, "select it below as the version with the fix"],
   [/\bnewest revision, [0-9a-f]{12} \((.+?)\),(?= still| may| will)/g, "newest version, $1,"],

@@ -18,7 +18,7 @@ export function needsRevisionId(set: ReleaseSet, id: string): boolean {
     );
 }
 
-/** Returns a text such as `4f2a9c1 "Fix the cart" by Ann`. */
+/** Returns a text such as `4f2a9c1 "Fix the cart" by renovate`. */
 export function describeVersion(set: ReleaseSet, id: string, place?: RevisionPlace): string {
   const isShared = summarizeRevision(set, id).version !== "" && needsRevisionId(set, id);
   return nameRevision(set, id, place) + (isShared ? ` (revision ${id})` : "");
@@ -28,7 +28,7 @@ export function describeVersion(set: ReleaseSet, id: string, place?: RevisionPla
 export function rewordMessage(set: ReleaseSet, message: string, step?: StepStatus): string {
   const rename = (id: string): string | undefined =>
     getRevision(set, id) && !needsRevisionId(set, id)
-      ? summarizeRevision(set, id, id === step?.revision ? "Deployed" : undefined).version
+      ? summarizeRevision(set, id, id === step?.revision ? step : undefined).version
       : undefined;
   return renameRevisions(formatMessage(message, true), rename);
 }
