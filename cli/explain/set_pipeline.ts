@@ -60,7 +60,7 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
     revision: set.status?.revision,
     steps: listShownSteps(set).map((status) => ({
       ...status,
-      ...summarizeRevision(set, status.revision, status),
+      ...summarizeRevision(set, status.revision, status.step),
       versions: formatRunningVersions(set, status),
       pin: pins.find(({ step }) => step === status.step),
     })),
@@ -145,7 +145,7 @@ function formatDetails(set: ReleaseSet, status: PipelineStep): string {
     : "";
 }
 
-function describePin(set: ReleaseSet, { revision, by, expiresAt, overrideFreeze, reason }: StepPin): string {
+function describePin(set: ReleaseSet, { step, revision, by, expiresAt, overrideFreeze, reason }: StepPin): string {
   const terms = `${expiresAt ? ` until ${expiresAt}` : ""}${overrideFreeze ? ", overriding any freeze" : ""}`;
-  return `${describeRevision(set, revision, "Deployed")}, set by ${by}${terms}${reason ? `: ${reason}` : ""}`;
+  return `${describeRevision(set, revision, step)}, set by ${by}${terms}${reason ? `: ${reason}` : ""}`;
 }

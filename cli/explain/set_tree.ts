@@ -67,7 +67,7 @@ export async function readSetTree(api: WarnedConnection, name: string): Promise<
     title: `Step ${formatStepName(set, status)}`,
     state: formatStepState(status),
     revision: status.revision ?? "",
-    version: summarizeRevision(set, status.revision, status).version,
+    version: summarizeRevision(set, status.revision, status.step).version,
     message: status.message ?? "",
     releases: toNodes(byStep.get(status)),
   }));

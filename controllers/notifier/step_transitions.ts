@@ -162,10 +162,10 @@ function describeSubject(
   return {
     name: member?.metadata.name ?? releaseName(set.metadata.name, cluster),
     cluster,
-    revision: listNamingSources(set, id, arriving ? undefined : "Deployed")[0]?.revision ?? "",
+    revision: listNamingSources(set, id, arriving ? undefined : step)[0]?.revision ?? "",
     reason: isRecovery ? "Succeeded" : reason,
     message: isRecovery
-      ? `Revision ${describeRevision(set, id!, "Deployed")} has passed ${describeStep(set, step)}`
+      ? `Revision ${describeRevision(set, id!, step)} has passed ${describeStep(set, step)}`
       : formatShortHeadline(set, step),
     releaseSet: set.metadata.name,
     step,

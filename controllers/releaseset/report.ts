@@ -124,7 +124,7 @@ function emitPinExpiries(events: EventRecorder, before: ReleaseSet, after: Relea
 
     const verb = revision === pinned.revision ? "stays at" : "continues with";
     const outcome = revision
-      ? `${verb} revision ${describeRevision(after, revision, "Deployed")}`
+      ? `${verb} revision ${describeRevision(after, revision, current.step)}`
       : "waits for a revision";
     const message = `The pin of ${describeStep(after, step)}${by ? ` by ${by}` : ""} expired at ${expiresAt}`;
     events.event(after, "Normal", "PinEnded", `${message}. The step ${outcome}`);

@@ -278,7 +278,7 @@ function listDetails(
     ...current && current !== revision
       ? [[
         "Replaces:",
-        describeRevision(set, current, "Deployed"),
+        describeRevision(set, current, step),
       ]]
       : [],
     ...clusterNames.length > 0 ? [["Clusters:", formatNames(clusterNames, Infinity, ownClusters)]] : [],

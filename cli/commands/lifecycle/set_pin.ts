@@ -202,7 +202,7 @@ async function storePins(
       : current === revision
       ? "stays at"
       : current
-      ? `changes from ${describeRevision(set, current, "Deployed")} to`
+      ? `changes from ${describeRevision(set, current, step)} to`
       : "gets";
     const from = status && formatRunningVersions(before, status).split(" -> ")[0];
     const to = formatStepVersions(before, step, revision);
@@ -211,7 +211,7 @@ async function storePins(
       ...toCommitRows(await fetchCommitRange(client, before, start, formatRangeEnd(step, revision), context.report)),
     ];
     return [
-      `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision, "Deployed")}`,
+      `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision, step)}`,
       formatRows(rows.map(([title, text]) => [`    ${title}`, text!])),
     ].filter(Boolean);
   });

@@ -1,5 +1,11 @@
 /** Records which versions the Releases of each step have rolled out. @module */
-import { activeRender, parseCommit, SET_REVISION, type StepStatus } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  parseCommit,
+  SET_REVISION,
+  type SetHistoryEntry,
+  type StepStatus,
+} from "../../../shared/api/mod.ts";
 import { findVersion, listNamingSources, type NamedVersion } from "../../../shared/api/state/mod.ts";
 import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
@@ -7,10 +13,10 @@ import type { Fleet } from "../fleet.ts";
 
 const MAX_OTHERS = 3;
 
-/** Sets `deployed` in the steps of which a cluster lacks the step's revision, and `madeBy` in the others. */
+/** Sets `deployed` in the steps of which a cluster lacks the step's revision, and `madeBy` in the history of the others. */
 export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet, plan: Plan): StepStatus[] {
   const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
-  return steps.map(({ deployed: _, madeBy: __, ...status }) => {
+  return steps.map(({ deployed: _, ...status }) => {
     const { step, revision } = status;
     if (!revision) return status;
     const clusters = (byStep.get(step) ?? []).map(([cluster]) => fleet.find(revision, cluster)!.members)
@@ -25,8 +31,8 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
       });
     const count = found.filter((one) => one === revision).length;
     if (count === clusters.length) {
-      const madeBy = findMakingCommit(plan, revision, clusters.flat());
-      return madeBy ? { ...status, madeBy } : status;
+      if (entries[0]?.revision === revision) entries[0].madeBy = findMakingCommit(plan, revision, clusters.flat());
+      return status;
     }
     const others = [...Map.groupBy(found.filter((one) => one && one !== revision), (one) => one!)]
       .map(([revision, { length }]) => ({ revision, clusters: length }))
@@ -39,7 +45,11 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
 }
 
 /** Returns the commit of the Releases' latest rollout, unless one of them is named after a commit of the revision itself. */
-function findMakingCommit({ progress }: Plan, id: string, members: readonly ObservedMember[]): StepStatus["madeBy"] {
+function findMakingCommit(
+  { progress }: Plan,
+  id: string,
+  members: readonly ObservedMember[],
+): SetHistoryEntry["madeBy"] {
   const own = progress.revisions.find(({ revision }) => revision === id);
   const [source, ...others] = own?.sources?.filter(({ kind }) => kind === "GitRepository") ?? [];
   if (!source || others.length > 0) return undefined;

@@ -148,9 +148,6 @@ const step = z.object({
       clusters: int(0).describe("Number of clusters whose Releases have started or finished its rollout."),
     })).describe("The step's revision, up to three others, and the rest."),
   }).optional().describe("What the step's clusters have. Set while some of them lack its revision."),
-  madeBy: committedSource.omit({ artifact: true, reference: true, changedBy: true }).optional().describe(
-    "The commit that names the version of the step's Releases. Set if the revision's own commit changed only other steps.",
-  ),
   pending: z.object({
     revision: z.string().describe("The revision that the step's clusters get next."),
     updates: int(0).describe("Number of existing Releases that it changes."),
@@ -183,6 +180,9 @@ const historyEntry = z.object({
   revision: z.string().describe("The revision that the step deployed."),
   sources: atomicList(committedSource).optional().describe(
     "The sources that the revision had then. It is set only if a revert has given the revision other ones since.",
+  ),
+  madeBy: committedSource.omit({ artifact: true, reference: true, changedBy: true }).optional().describe(
+    "The commit that names the version of the step's Releases. Set if the revision's own commit changed only other steps.",
   ),
   versions: atomicList(z.string()).optional().describe(
     "The chart and the first images, without their registries, that one of the step's Releases had with this revision.",

@@ -115,7 +115,7 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   if (queuedRevision) {
     const queued = nameRevision(set, queuedRevision);
     return {
-      summary: `${title} is still rolling out ${nameRevision(set, revision, "Deployed")}, so ${queued} is queued`,
+      summary: `${title} is still rolling out ${nameRevision(set, revision, step)}, so ${queued} is queued`,
       cause: `To deploy it now, pin the step to revision ${queuedRevision} and then unpin it`,
     };
   }
@@ -134,7 +134,7 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   const failure = reason === "Failed" ? explainFailure(set, status, title) : undefined;
   if (failure) return failure;
   return {
-    summary: message ? `${title}: ${message}` : `${title} is rolling out ${nameRevision(set, revision, "Deployed")}`,
+    summary: message ? `${title}: ${message}` : `${title} is rolling out ${nameRevision(set, revision, step)}`,
   };
 }
 
@@ -142,7 +142,7 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
 function describePin(set: ReleaseSet, { step, revision }: StepStatus): string {
   const pin = set.spec.pins?.find((pin) => pin.step === step && pin.revision === revision);
   const by = pin?.by ? ` by ${pin.by}` : "";
-  const target = nameRevision(set, revision, "Deployed", false);
+  const target = nameRevision(set, revision, step, false);
   return pin?.rollbackTo === undefined
     ? `is pinned${by} to ${target}`
     : `was rolled back${by}, and is pinned to ${target}`;

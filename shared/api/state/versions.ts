@@ -191,8 +191,8 @@ export function formatSetVersions(set: ReleaseSet): string {
 }
 
 /** Returns a text such as `4f2a9c1 on 1 of 3 clusters, 9b2d4e0 on 2`, unless all clusters have the step's revision. */
-export function describeDeployed(set: Pick<ReleaseSet, "status">, { deployed }: StepStatus): string | undefined {
-  const names = (deployed?.revisions ?? []).map(({ revision }) => summarizeRevision(set, revision, "Deployed").version);
+export function describeDeployed(set: Pick<ReleaseSet, "status">, { step, deployed }: StepStatus): string | undefined {
+  const names = (deployed?.revisions ?? []).map(({ revision }) => summarizeRevision(set, revision, step).version);
   return deployed?.revisions.map(({ revision, clusters }, i) => {
     const isUnique = revision && names[i] && names.filter((name) => name === names[i]).length === 1;
     const name = isUnique ? names[i] : revision ? `revision ${revision}` : "another version";

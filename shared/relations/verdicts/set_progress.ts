@@ -96,9 +96,9 @@ export function formatVerdict(
       return `${title} is not promoted: ${describeRollout(set)}`;
     case "Pinned":
       return `${title} is not promoted, because ${describeStep(set, verdict.pin.step)} is pinned to ` +
-        `${describeRevision(set, verdict.pin.revision, "Deployed")}: run "convoy unpin releaseset/${set.metadata.name}${
-          formatNamespaceFlag(set)
-        }"`;
+        `${
+          describeRevision(set, verdict.pin.revision, verdict.pin.step)
+        }: run "convoy unpin releaseset/${set.metadata.name}${formatNamespaceFlag(set)}"`;
     case "Superseded": {
       const cause = verdict.wasUndone ? "after a rollback" : `before it passed ${describeStep(set, verdict.step)}`;
       return [`${superseded} ${cause}`, ...describeOtherRevisions(set, verdict.revision, goal)].join("; ");
@@ -121,7 +121,7 @@ export function describeOtherRevisions(set: ReleaseSet, id: string, step: number
   return listSteps(set).flatMap(({ step: number, revision, state, ownClusters }) => {
     if (revision === undefined || revision === id || (step ? number !== step : ownClusters === 0)) return [];
     const verb = state === "Progressing" ? "is being updated to" : "is at";
-    return `${describeStep(set, number)} ${verb} revision ${describeRevision(set, revision, "Deployed")}`;
+    return `${describeStep(set, number)} ${verb} revision ${describeRevision(set, revision, number)}`;
   });
 }
 

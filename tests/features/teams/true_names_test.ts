@@ -118,4 +118,9 @@ testIncident("a commit to another step's folder does not rename a step", FOLDERS
   const prod = await team.ship(version("3", "web/c2"));
   await expectNames(team, staging, prod);
   await team.expect("3 3");
+  // The rollback returns to the revision of the commit to staging's folder.
+  assert.match(await team.run(ROLLBACK), RegExp(`from \\w+ \\(${short(prod)}\\) to \\w+ \\(${short(both)}\\)`));
+  assert.match(await team.run("status releaseset/web"), RegExp(`Pin: +\\w+ \\(${short(both)}\\)`));
+  await team.expect("3 2");
+  await expectNames(team, staging, both);
 });

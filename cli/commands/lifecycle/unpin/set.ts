@@ -48,7 +48,7 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
     const set = await sendAction<ReleaseSet>(client, { method: "DELETE", path, query }, options, report);
     const lines = (before.spec.pins ?? []).filter((pin) => !step || pin.step === step).map((pin) =>
       `  ${describeStep(set, pin.step)} is pinned to ${
-        describeRevision(set, pin.revision, "Deployed")
+        describeRevision(set, pin.revision, pin.step)
       }, and gets revisions that pass its gates again`
     );
     const commit = getRevision(set, options.revision) ? undefined : options.revision;

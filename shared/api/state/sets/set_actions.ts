@@ -145,8 +145,8 @@ export function listShownSources(revision: SetRevisionStatus | undefined): NonNu
   return [revision?.specSource ?? [], revision?.sources ?? []].flat().map(withChangingCommit);
 }
 
-/** `Deployed` stands for a revision that a step has or returns to, and a step's status for the one that it has now. */
-export type RevisionPlace = "Deployed" | StepStatus | SetHistoryEntry | undefined;
+/** The number of a step that has the revision or returns to it, `Deployed` for any such step, or a rollout of it. */
+export type RevisionPlace = number | "Deployed" | SetHistoryEntry | undefined;
 
 /**
  * Returns the sources that name a revision. What is deployed has the name of the commit that it is rendered from, which a
@@ -157,10 +157,13 @@ export function listNamingSources(
   id: string | undefined,
   place?: RevisionPlace,
 ): NonNullable<SetRevisionStatus["sources"]> {
-  if (typeof place === "object" && "state" in place) {
+  if (typeof place === "number") {
     const sources = listNamingSources(set, id, "Deployed");
     const followed = sources.findLastIndex(({ kind }) => kind === "GitRepository");
-    return place.madeBy && followed >= 0 ? sources.with(followed, place.madeBy) : sources;
+    const { madeBy } = set.status?.history?.findLast((one) =>
+      one.step === place && one.revision === id && one.madeBy
+    ) ?? {};
+    return madeBy && followed >= 0 ? sources.with(followed, madeBy) : sources;
   }
   const revision = getRevision(set, id);
   const entry = place === "Deployed" ? undefined : place;

@@ -184,12 +184,10 @@ export function describeRunning(set: SetState, steps: readonly number[], now: nu
     const pin = pins.find((pin) => pin.step === step);
     if (!pin) {
       const state = trigger === "Rollback" ? "was rolled back automatically to" : "is at";
-      return `S${title.slice(1)} ${
-        revision ? `${state} ${describeRevision(set, revision, "Deployed")}` : "has no revision"
-      }`;
+      return `S${title.slice(1)} ${revision ? `${state} ${describeRevision(set, revision, step)}` : "has no revision"}`;
     }
     const action = pin.rollbackTo === undefined ? `pinned ${title}` : `rolled ${title} back`;
-    return `${pin.by ?? "A user"} has ${action} to ${describeRevision(set, pin.revision, "Deployed")}` +
+    return `${pin.by ?? "A user"} has ${action} to ${describeRevision(set, pin.revision, step)}` +
       `${pin.at ? ` at ${pin.at}` : ""}${pin.reason ? ` (${pin.reason})` : ""}`;
   }).join(". ");
 }

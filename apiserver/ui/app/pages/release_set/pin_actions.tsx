@@ -99,7 +99,7 @@ function pin(set: ReleaseSet, { step, revision: current }: StepStatus): SetActio
         {[initial, ...retained.filter((id) => id !== initial)].map((id) => (
           <option key={id} value={id}>
             {id === current ? "Current: " : ""}
-            {describeVersion(set, id, id === current ? "Deployed" : undefined)}
+            {describeVersion(set, id, id === current ? step : undefined)}
           </option>
         ))}
       </select>
@@ -182,7 +182,7 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
       <Fields
         values={{
           From: isChange && revision && <Revision set={set} id={revision} current={status} />,
-          [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} step={step} place="Deployed" />,
+          [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} step={step} place={step} />,
         }}
       />
       {isChange && revision && (

@@ -31,12 +31,12 @@ interface RevisionProps {
   step?: number;
   /** Lists those that run in this step. */
   current?: StepStatus;
-  /** Decides which commit names a revision that a revert has repeated. @default current */
+  /** Decides which commit names the revision. It defaults to the step of `current`. */
   place?: RevisionPlace;
 }
 
 export function Revision(
-  { set, id, step = 0, current, place = current }: RevisionProps,
+  { set, id, step = 0, current, place = current?.step }: RevisionProps,
 ): JSX.Element {
   const { namespace = "" } = set.metadata;
   const { subject, author } = summarizeRevision(set, id, place);

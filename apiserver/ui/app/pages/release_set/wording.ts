@@ -28,7 +28,7 @@ export function describeVersion(set: ReleaseSet, id: string, place?: RevisionPla
 export function rewordMessage(set: ReleaseSet, message: string, step?: StepStatus): string {
   const rename = (id: string): string | undefined =>
     getRevision(set, id) && !needsRevisionId(set, id)
-      ? summarizeRevision(set, id, id === step?.revision ? step : undefined).version
+      ? summarizeRevision(set, id, id === step?.revision ? step.step : undefined).version
       : undefined;
   return renameRevisions(formatMessage(message, true), rename);
 }
