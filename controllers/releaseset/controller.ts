@@ -75,7 +75,7 @@ async function run(ctx: RoleContext): Promise<void> {
         return [
           exportConditions(ctx.metrics, informers.sets),
           pruneDownloads(ctx),
-          ...addEventHandlers(informers, enqueue),
+          ...addEventHandlers(informers, reconciler, enqueue),
         ];
       },
     });
@@ -89,6 +89,7 @@ async function run(ctx: RoleContext): Promise<void> {
 /** Enqueues sets for Release specs, Cluster metadata and reachability, and source status, but not Release status. */
 function addEventHandlers(
   { sets, releases, clusters, repositories, registries, grants }: Informers,
+  reconciler: ReleaseSetReconciler,
   enqueue: Enqueue,
 ): (() => void)[] {
   const enqueueAll = (found: ReleaseSet[]) => found.forEach((set) => enqueue.addAfter(keyOf(set), DEBOUNCE_MS));
@@ -105,6 +106,9 @@ function addEventHandlers(
     if (key) enqueue.addAfter(key, CLEANUP_DELAY_MS);
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };
+  // A reconcile would only report that the update has started. By the next poll, it has often finished.
+  const isOwnWrite = (release: Release): boolean =>
+    findOwningSets(sets, release).some((set) => reconciler.takeOwnWrite(set, release));
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
   const enqueueReaders = (old: GitRepository | undefined, repository: GitRepository): void => {
     const isOnlyCommit = old !== undefined && hasSameDetails(old, repository);
@@ -115,7 +119,8 @@ function addEventHandlers(
     if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
       // Each set has its own snapshots. One that names the snapshot of another set notices a change at its next poll.
       const owner = repository.metadata.annotations[SNAPSHOT_OWNER] ?? findOwningSets(sets, repository).map(keyOf)[0];
-      if (owner) enqueue.addAfter(owner, repository.status ? 0 : UNAFFECTED_DELAY_MS);
+      // A set polls while it waits for the first result. With priority, its Releases need not wait for other sets' snapshots.
+      if (owner && repository.status) enqueue.add(owner, true);
       return;
     }
     const since = isOnlyCommit ? old.status?.artifact : undefined;
@@ -129,11 +134,10 @@ function addEventHandlers(
   return [
     watchGrants(grants, enqueueNamespace),
     releases.addHandler({
-      onAdd: enqueueOwner,
+      onAdd: (release) => void (isOwnWrite(release) || enqueueOwner(release)),
       onUpdate(old, release) {
-        if (owningSetKey(old) !== owningSetKey(release) || old.metadata.generation !== release.metadata.generation) {
-          [old, release].forEach(enqueueOwner);
-        }
+        const isEdited = old.metadata.generation !== release.metadata.generation && !isOwnWrite(release);
+        if (isEdited || owningSetKey(old) !== owningSetKey(release)) [old, release].forEach(enqueueOwner);
       },
       onDelete: enqueueOwner,
     }),

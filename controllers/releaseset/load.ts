@@ -85,6 +85,10 @@ export class SetCaches {
     return cache;
   }
 
+  peek(key: string): SetCache | undefined {
+    return this.#caches.get(key);
+  }
+
   forget(key: string): void {
     this.#caches.get(key)?.previews.close();
     this.#caches.get(key)?.workloads.deleteUnused();

@@ -26,7 +26,7 @@ import { CHANGE_REASON, CHANGED_BY, CHANGES } from "../../shared/api/history/mod
 import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import { releaseName, snapshotLabel } from "../../shared/releaseset/names.ts";
+import { snapshotLabel } from "../../shared/releaseset/names.ts";
 
 const MANAGER = "convoy-releaseset";
 /** A resourceVersion that no object has. An apply with it creates the object, or fails with 409 if it exists. */
@@ -34,7 +34,7 @@ const CREATE_ONLY_VERSION = "1";
 
 interface ReleaseWrite {
   set: ReleaseSet;
-  cluster: string;
+  name: string;
   item: string | undefined;
   content: ReleaseContent;
   /** The cached Release, or undefined to create one. */
@@ -57,8 +57,7 @@ interface ReleaseWrite {
  * @throws StatusError Conflict if the Release was created, changed or deleted since it was cached
  */
 export async function writeRelease(client: KubeClient, input: ReleaseWrite, signal: AbortSignal): Promise<Release> {
-  const { set, cluster, item, content, live, now, update, cause, freezeOverride } = input;
-  const name = live?.metadata.name ?? releaseName(set.metadata.name, cluster, item);
+  const { set, name, item, content, live, now, update, cause, freezeOverride } = input;
   const spec = { ...content.spec, ...(freezeOverride && { freezeOverride }) };
   const { [SET_ITEM]: _, ...own } = content.labels;
   const labels = { ...own, ...(item !== undefined && { [SET_ITEM]: item }) };

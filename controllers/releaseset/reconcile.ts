@@ -1,6 +1,6 @@
 /** The steps of one reconcile of a ReleaseSet, in order. @module */
 import { SetOrder } from "../../shared/releaseset/order/mod.ts";
-import { type GitRepository, pendingSetFetch, type ReleaseSet } from "../../shared/api/mod.ts";
+import { type GitRepository, pendingSetFetch, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
@@ -69,6 +69,11 @@ export class ReleaseSetReconciler {
     const written = await report(deps, pass, newest, decision);
     const hasUpdated = await execute(deps, pass, decision, written);
     return this.#requeue(pass, decision, hasUpdated || written.stored.status!.clusters!.progressing > 0);
+  }
+
+  /** Whether an event of a Release reports the set's own update. The set is then busy, so it polls soon. */
+  takeOwnWrite(set: ReleaseSet, release: Release): boolean {
+    return this.#caches.peek(keyOf(set))?.writer.takeOwnWrite(release) ?? false;
   }
 
   #requeue({ set, now }: Pass, { plan, fleet, removals }: Decision, isUpdating: boolean): Action {

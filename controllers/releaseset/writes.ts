@@ -21,6 +21,7 @@ import type { Fleet } from "./fleet.ts";
 import { annotateRelease, deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
 import type { ObservedMember, RecentWrite, RejectedWrite } from "../../shared/releaseset/members/members.ts";
 import { findPastRender } from "../../shared/releaseset/members/past_render.ts";
+import { releaseName } from "../../shared/releaseset/names.ts";
 import { needsRestore, type Plan } from "../../shared/releaseset/steps/mod.ts";
 import type { ItemRemovalPlan } from "./removal/removed_items.ts";
 import { isFullyClaimed } from "../../shared/releaseset/removal/successors.ts";
@@ -34,8 +35,17 @@ interface Update extends StepRevision {
 export class ReleaseWriter {
   readonly written: Map<string, RecentWrite> = new Map();
   readonly rejected: Map<string, RejectedWrite> = new Map();
+  /** The generation that a write gives a Release, by its name, until the informer has reported it. */
+  readonly #generations = new Map<string, number>();
 
   constructor(private readonly deps: SetDeps) {}
+
+  /** Whether an informer event reports an update by this writer. It can arrive before the response. */
+  takeOwnWrite({ metadata: { name, generation } }: Release): boolean {
+    const isOwn = generation !== undefined && this.#generations.get(name) === generation;
+    this.#generations.delete(name);
+    return isOwn;
+  }
 
   /** Returns whether it has started an update. */
   async execute(
@@ -98,6 +108,9 @@ export class ReleaseWriter {
       : undefined;
     // A user who has pinned the step since the restore has chosen the revision.
     const backupMarks = pin && !isFromBackup(set, pin.at) ? {} : markIfFromBackup(set, plan, update.revision, live);
+    const name = live?.metadata.name ?? releaseName(set.metadata.name, cluster, item);
+    const generation = (live?.metadata.generation ?? 0) + 1;
+    this.#generations.set(name, generation);
     try {
       const isRollback = live !== undefined && update.step > 0 &&
         plan.assignments.get(cluster)?.returning?.includes(item) === true;
@@ -105,10 +118,12 @@ export class ReleaseWriter {
       // A promotion renders its content, even if that has run before. Writing an edited Release again changes nothing.
       const isReturn = isRollback || (update.step > 0 && plan.progress.steps[update.step - 1]!.trigger === "Pin");
       if (!isReturn && !(member.isGiven && live && getSelectedRender(live))) renders.delete(digest);
-      const write = { set, cluster, item, content, live, now, update, isRollback, cause, freezeOverride, backupMarks };
-      const { metadata: { resourceVersion = "" } } = await writeRelease(client, { ...write, renders }, signal);
-      this.written.set(key, { digest, update, resourceVersion, at: clock.monotonic() });
+      const write = { set, name, item, content, live, now, update, isRollback, cause, freezeOverride, backupMarks };
+      const { metadata } = await writeRelease(client, { ...write, renders }, signal);
+      if (metadata.generation !== generation) this.#generations.delete(name);
+      this.written.set(key, { digest, update, resourceVersion: metadata.resourceVersion ?? "", at: clock.monotonic() });
     } catch (error) {
+      this.#generations.delete(name);
       // The cached Release is stale. The next reconcile retries with the current one.
       if (hasReason(error, "Conflict")) return;
       if (!isRejection(error)) throw error;

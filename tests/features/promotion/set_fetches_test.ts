@@ -4,11 +4,12 @@ import { ChildProcess } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { API_VERSION, GIT_REPOSITORIES, RELEASE_SETS } from "../../../shared/api/mod.ts";
+import type { TransportRequest } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import type { MemorySources } from "../../harness/platform/memory_sources.ts";
 import { RESTART_MODE } from "../../harness/restarts.ts";
-import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { inGit, type SimulatedFleet, startFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { CONFIG_MAPS, NS } from "../../harness/system.ts";
 import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
@@ -71,6 +72,45 @@ testFleet("lost commits are fetched when the Git host is back", atVersion("1"), 
   await fleet.run(30);
   for (const name of NAMES) await fleet.approve(name);
   await fleet.expect(all("2 2"));
+});
+
+Deno.test({
+  name: "a revision of a set writes only what lasts",
+  ignore: !!RESTART_MODE,
+  async fn() {
+    await using stack = new AsyncDisposableStack();
+    const counts = new Map<string, number>();
+    const count = ({ method, path, body }: TransportRequest): void => {
+      const [, resource, status = ""] = /namespaces\/default\/(\w+)(?:\/[^/?]+(\/status)?)?/.exec(path) ?? [];
+      const text = typeof body === "string" ? body : JSON.stringify(body ?? "");
+      const writer = path.includes("convoy-drift") ? " drift" : text.includes('"kind":"ReleaseSet"') ? " set" : "";
+      const key = `${method} ${resource}${status}${writer}`;
+      counts.set(key, (counts.get(key) ?? 0) + 1);
+    };
+    const fleet = await startFleet(stack, ["c1"], {
+      tamper: (transport, process, side) => ({
+        ...transport,
+        request(request) {
+          if (side === "hub" && process !== "user") count(request);
+          return transport.request(request);
+        },
+      }),
+    });
+    const expectCounts = async (version: string, expected: Record<string, number>): Promise<void> => {
+      await fleet.expect(all(version), 15);
+      assert.deepEqual(Object.fromEntries(Object.keys(expected).map((key) => [key, counts.get(key) ?? 0])), expected);
+      counts.clear();
+    };
+    await fleet.commit(atVersion("1"));
+    await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
+    await fleet.run(5);
+    for (const name of NAMES) await fleet.applySet(name, inGit(name), { clusters: { names: ["c1"] } });
+    const perRevision = { "PUT releasesets/status set": 6, "PATCH releases/status drift": 3, "POST renders set": 3 };
+    // The observer reads the Render of each Release.
+    await expectCounts("1", { ...perRevision, "POST events set": 3, "GET renders": 3 });
+    await fleet.commit(atVersion("2"));
+    await expectCounts("2", perRevision);
+  },
 });
 
 Deno.test({
