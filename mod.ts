@@ -3,11 +3,13 @@ import process from "node:process";
 import { createConfirm } from "./cli/common/confirm.ts";
 import { VERSION } from "./shared/base/version/mod.ts";
 import { loadCommands } from "./cli/load_commands.ts";
+import { needsEngines } from "./cli/needs_engines.ts";
 import { runCommands } from "./cli/run_commands.ts";
 import { tuneAllocator } from "./shared/base/allocator/mod.ts";
 
 if (import.meta.main) {
   tuneAllocator();
+  if (needsEngines(Deno.args)) (await import("./cli/local/command_engines.ts")).startEngines();
   let isPipeClosed = false;
   const createPrinter = (stream: { writeSync(b: Uint8Array): number }) => (text: string) => {
     const bytes = new TextEncoder().encode(isPipeClosed ? "" : text + "\n");

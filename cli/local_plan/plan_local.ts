@@ -14,7 +14,8 @@ import type { InputObject } from "../../shared/convert/objects.ts";
 import { type Clock, silentLogger } from "../../shared/base/runtime/mod.ts";
 import { keyOf, orAbort } from "../../shared/kube/client/mod.ts";
 import { getReleaseInformers } from "../../shared/release/common/mod.ts";
-import { type Capabilities, createEngines, type Engines } from "../../shared/render/pipeline/mod.ts";
+import type { Capabilities, Engines } from "../../shared/render/pipeline/mod.ts";
+import { takeEngines } from "../local/command_engines.ts";
 import type { RoleOptions } from "../../shared/role/mod.ts";
 import { readObjectFiles } from "../local/object_files.ts";
 import { UsageError } from "../common/output.ts";
@@ -71,7 +72,7 @@ export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Pro
   onProgress("Reading the clone");
   await using clone = await openSnapshots({ folder: options.folder, base: options.base, signal });
   using cleanup = new DisposableStack();
-  const engines = withoutRepeatedCharts(createEngines({ workers: 1, expectsLargeJobs: true }));
+  const engines = withoutRepeatedCharts(takeEngines());
   cleanup.defer(() => engines.close());
   const found = await orAbort(findRoots(clone, { entries: options.entries, objects }), signal);
   const snapshots = await orAbort(omitUnaffected(clone, found.roots), signal);

@@ -6,7 +6,6 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   applyOrder,
   createChartInfo,
-  createEngines,
   describeHook,
   describeProblem,
   finishObjects,
@@ -19,6 +18,7 @@ import {
 } from "../../../shared/render/pipeline/mod.ts";
 import { AgeIdentities, SopsError } from "../../../shared/render/sops/mod.ts";
 import { addMissingDependencies, readRegistries, type Registries } from "../../local/chart_dependencies.ts";
+import { takeEngines } from "../../local/command_engines.ts";
 import { connect, type ConnectOptions, explainNotFound } from "../../common/connect.ts";
 import { DiskFiles } from "../../local/disk_files.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
@@ -189,7 +189,7 @@ async function renderDirectory(dir: string, options: RenderOptions, clock: Clock
     ? Object.fromEntries(await Promise.all(options.pgpKeyFile.map(async (file) => [file, await readPgpKey(file)])))
     : undefined;
   const substitute = setVar.length + varsFile.length > 0 ? { substitute: { strict: !options.allowUnsetVars } } : {};
-  const engines = createEngines({ workers: 1 });
+  const engines = takeEngines();
   try {
     const type = options.type ? TYPES[options.type] : "Auto";
     await using chart = await addMissingDependencies(

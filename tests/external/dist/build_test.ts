@@ -62,7 +62,7 @@ Deno.test("a binary embeds the split bundle and its flags, and nothing from the 
     assert.deepEqual(names.map((name) => `dist/lib/${name}`), findFiles(/./, "dist/lib/"));
     for (const [name, content] of files) assert.ok(content.equals(readFileSync(join(DIST, "lib", name))), name);
     for (
-      const part of ["/worker.ts", "/engines.wasm.br", "/memory.bin.br", "/ui/files.json", "/examples/", "openpgp-"]
+      const part of ["/worker.ts", "/engines.wasm.zst", "/memory.bin.zst", "/ui/files.json", "/examples/", "openpgp-"]
     ) {
       assert.ok(names.some((name) => name.includes(part)), part);
     }

@@ -3,28 +3,29 @@
  * module.
  * @module
  */
-import { compileEngines, loadMemory } from "../../../shared/render/pipeline/engine/load.ts";
+import { zstdDecompressSync } from "node:zlib";
+import { readAsset } from "../../../shared/base/runtime/mod.ts";
+import { ENGINES_ASSET, readBinary } from "../../../shared/render/pipeline/engine/load.ts";
 import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";
 import { VirtualClock } from "../../harness/platform/clock.ts";
 
 const { run } = EnginePool.prototype;
-let module: ReturnType<typeof compileEngines> | undefined;
-let memory: ReturnType<typeof loadMemory> | undefined;
+let module: WebAssembly.Module | undefined;
 let sharedPool: EnginePool | undefined;
 let sharers = 0;
 
 EnginePool.prototype.run = function (job) {
   const options = this["options"];
-  if (options.module === compileEngines) options.module = () => module ??= compileEngines();
-  // Each worker takes over its buffer, so it gets a copy.
-  if (options.memory === loadMemory) options.memory = async () => new Uint8Array(await (memory ??= loadMemory()));
+  if (options.binary === readBinary) {
+    options.binary = () => module ??= new WebAssembly.Module(zstdDecompressSync(readAsset(ENGINES_ASSET)));
+  }
   if (sharers === 0) return run.call(this, job);
   // This clock never advances, so the worker never ends for being idle.
   sharedPool ??= new EnginePool({ ...options, workers: 1, clock: new VirtualClock() });
   return run.call(sharedPool, job);
 };
 
-/** Until the result is disposed, all pools use one worker that stays running. Starting one takes half a second. */
+/** Until the result is disposed, all pools use one worker that stays running. Starting one is slow. */
 export function shareEngineWorker(): Disposable {
   sharers++;
   return { [Symbol.dispose]: () => void sharers-- };

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
-	"sync"
 
 	"convoy.kumodo.io/engines/wire"
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -18,9 +17,6 @@ const schemaURL = "file:///values.schema.json"
 var schemaCache = map[[sha256.Size]byte]*jsonschema.Schema{}
 
 const maxCachedSchemas = 64
-
-// The build renames the library's init function, which took most of the time of a worker's start.
-var compileDrafts = sync.OnceFunc(jsonschema.CompileDrafts)
 
 // checkValues checks the values of a chart and its subcharts against their schemas, as Helm does.
 func checkValues(ch *chart.Chart, values map[string]any) error {
@@ -63,7 +59,6 @@ func compile(text []byte) (*jsonschema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	compileDrafts()
 	compiler := jsonschema.NewCompiler()
 	compiler.UseLoader(offlineLoader{})
 	if err := compiler.AddResource(schemaURL, document); err != nil {

@@ -7,7 +7,9 @@ import (
 
 	"convoy.kumodo.io/engines/wire"
 	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/resmap"
 	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/kustomize/kyaml/openapi"
 )
 
 type job struct {
@@ -21,10 +23,13 @@ func Build(body json.RawMessage, files []wire.File) (any, []wire.File, error) {
 	if err := json.Unmarshal(body, &j); err != nil {
 		return nil, nil, err
 	}
-	options := krusty.MakeDefaultOptions()
-	// Only the artifact is readable, so it is safe to allow files outside the kustomization's directory.
-	options.LoadRestrictions = types.LoadRestrictionsNone
-	objects, err := krusty.MakeKustomizer(options).Run(newArtifact(files), path.Join("/", j.Path))
+	// Kustomize keeps its OpenAPI schema between builds. A kustomization that has its own must neither leave it to later
+	// jobs nor see the definitions that earlier ones have loaded.
+	defer dropCustomSchema()
+	objects, err := run(j, files)
+	if dropCustomSchema() {
+		objects, err = run(j, files)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -37,4 +42,20 @@ func Build(body json.RawMessage, files []wire.File) (any, []wire.File, error) {
 	}
 	text, err := json.Marshal(values)
 	return struct{}{}, []wire.File{{Path: "objects.json", Data: text}}, err
+}
+
+func run(j job, files []wire.File) (resmap.ResMap, error) {
+	options := krusty.MakeDefaultOptions()
+	// Only the artifact is readable, so it is safe to allow files outside the kustomization's directory.
+	options.LoadRestrictions = types.LoadRestrictionsNone
+	return krusty.MakeKustomizer(options).Run(newArtifact(files), path.Join("/", j.Path))
+}
+
+// dropCustomSchema resets Kustomize's OpenAPI state if it has a custom schema, and reports whether it had one.
+func dropCustomSchema() bool {
+	isCustom := openapi.GetSchemaVersion() != openapi.DefaultOpenAPI
+	if isCustom {
+		openapi.ResetOpenAPI()
+	}
+	return isCustom
 }

@@ -104,6 +104,17 @@ test("rendering with the engines", {}, {
     );
   },
 
+  "helm() checks a values schema against the metaschema of its draft": async (engines) => {
+    for (const draft of ["draft-04", "draft-06", "draft-07", "draft/2019-09", "draft/2020-12"]) {
+      const render = (type: string) => {
+        const schema = JSON.stringify({ $schema: `https://json-schema.org/${draft}/schema`, type });
+        return engines.helm(chart({}, { "values.schema.json": schema }));
+      };
+      await assert.rejects(render("map"), /not valid against metaschema/);
+      await render("object");
+    }
+  },
+
   "helm() allows any value for a remote $ref with a fragment, and checks the others": async (engines) => {
     const schema = JSON.stringify({
       $defs: { embedded: { $id: "https://schemas.invalid/own.json", $defs: { count: { type: "integer" } } } },
@@ -165,6 +176,30 @@ test("rendering with the engines", {}, {
       files: [...files({ "apps/web/kustomization.yaml": "resources: [../../../etc/passwd]\n" })],
     };
     await assert.rejects(engines.kustomize(outside), EngineError);
+  },
+
+  "kustomize() uses a kustomization's own OpenAPI schema for that build only": async (engines) => {
+    const patch = async (name: string, schema?: string) => {
+      const pod = (container: string) =>
+        `{apiVersion: v1, kind: Pod, metadata: {name: ${name}}, spec: {containers: [{name: ${container}}]}}`;
+      const { objects } = await engines.kustomize({
+        path: ".",
+        files: files({
+          "kustomization.yaml": "resources: [a.yaml]\npatches: [{path: b.yaml}]\n" +
+            (schema ? "openapi: {path: schema.json}" : ""),
+          "a.yaml": pod("a"),
+          "b.yaml": pod("b"),
+          "schema.json": schema ?? "",
+        }),
+      });
+      return (objects[0] as { spec: { containers: { name: string }[] } }).spec.containers.map(({ name }) => name);
+    };
+    // Only the built-in schema says that containers are merged by name.
+    const own = '{"definitions": {"Pod": {"type": "object", ' +
+      '"x-kubernetes-group-version-kind": [{"version": "v1", "kind": "Pod"}]}}}';
+    assert.deepEqual(await patch("first", own), ["b"]);
+    assert.deepEqual(await patch("second"), ["b", "a"]);
+    assert.deepEqual(await patch("third", '{"definitions": {}}'), ["b"]);
   },
 });
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
 import { decodeResult, encodeJob } from "./frame.ts";
-import { compileEngines, getWorkerUrl, loadMemory } from "./load.ts";
+import { getWorkerUrl, readBinary, readMemory } from "./load.ts";
 import { EnginePool } from "./pool.ts";
 
 /** The real worker on a machine so busy that 30 ms pass between any two readings of the clock. */
@@ -12,8 +12,8 @@ performance.now = () => now += 30;`;
 Deno.test("the engine collects its garbage on a busy machine", async () => {
   const pool = new EnginePool({
     program: new URL(`data:text/javascript,${encodeURIComponent(BUSY_WORKER)}`),
-    module: compileEngines,
-    memory: loadMemory,
+    binary: readBinary,
+    memory: readMemory,
     workers: 1,
     maxReuseBytes: 64 * 2 ** 20,
     outputBytes: 2 ** 20,

@@ -23,7 +23,7 @@ import {
   TemplateError,
 } from "./failure.ts";
 import { decodeResult, encodeJob } from "./frame.ts";
-import { compileEngines, getWorkerUrl, loadMemory } from "./load.ts";
+import { getWorkerUrl, readBinary, readMemory } from "./load.ts";
 import { EnginePool } from "./pool.ts";
 import { removeFragments } from "./remote_schemas.ts";
 import { SharedResults } from "./shared_results.ts";
@@ -53,18 +53,21 @@ export interface EngineOptions {
   keepsWorker?: boolean | undefined;
   /** Whether to spend 15 MiB so that the first large job need not replace the worker. @default false */
   expectsLargeJobs?: boolean;
+  /** Whether the first worker starts before its first job. @default false */
+  startsNow?: boolean;
   /** Called for each job that an engine runs, and not for one that receives the result of an identical job. */
   onRun?: (engine: string) => void;
 }
 
 /** Creates the engines. Workers start on demand, and identical jobs share a result unless it has generated values. */
 export function createEngines(
-  { workers = 2, outputBytes = 64 * MIB, keepsWorker = false, expectsLargeJobs = false, onRun }: EngineOptions = {},
+  { workers = 2, outputBytes = 64 * MIB, keepsWorker = false, expectsLargeJobs = false, startsNow, onRun }:
+    EngineOptions = {},
 ): Engines {
   const options = {
     program: getWorkerUrl(),
-    module: compileEngines,
-    memory: loadMemory,
+    binary: readBinary,
+    memory: readMemory,
     workers,
     maxReuseBytes: MAX_REUSE_BYTES,
     outputBytes,
@@ -74,7 +77,9 @@ export function createEngines(
     hasSpareCores: navigator.hardwareConcurrency > 2,
     clock: systemClock,
   };
-  return new WasmEngines(new EnginePool(options), onRun);
+  const pool = new EnginePool(options);
+  if (startsNow) void pool.startIdleWorker();
+  return new WasmEngines(pool, onRun);
 }
 
 /** Generates the result of `genPrivateKey "rsa"` in native code. */

@@ -4,7 +4,7 @@
  */
 import { Worker } from "node:worker_threads";
 import { EngineFailure } from "./failure.ts";
-import type { FromWorker, ToWorker } from "./worker.ts";
+import type { Compressed, FromWorker, ToWorker } from "./worker.ts";
 import {
   canOpenFiles,
   type Clock,
@@ -17,11 +17,12 @@ import {
 interface PoolOptions {
   program: URL;
   /**
-   * Compiles the engines. The pool retains a successful result, because a worker starts several times faster with it.
+   * Returns the binary, which the first worker compiles. The pool retains the compiled module, because a worker starts
+   * several times faster with it.
    */
-  module: () => Promise<WebAssembly.Module>;
+  binary: () => Compressed | WebAssembly.Module;
   /** Returns the initial memory of a new worker, which takes over its buffer. */
-  memory: () => Promise<Uint8Array<ArrayBuffer>>;
+  memory: () => Compressed;
   /** The maximum number of concurrent jobs. A tenant that has no running job may start one more. */
   workers: number;
   /**
@@ -83,7 +84,7 @@ export class EnginePool {
   readonly #all = new Set<EngineWorker>();
   readonly #slots: Semaphore;
   readonly #largeSlot = new Semaphore(1);
-  #module: Promise<WebAssembly.Module> | undefined;
+  #module: WebAssembly.Module | undefined;
   /** Settles when the latest worker has started. */
   #starting: Promise<unknown> | undefined;
   #startedAt = -Infinity;
@@ -139,6 +140,13 @@ export class EnginePool {
     } finally {
       release();
     }
+  }
+
+  /** Starts a worker for a later job, unless there is one. If that fails, the job tries again and reports the error. */
+  async startIdleWorker(): Promise<void> {
+    if (this.#all.size > 0 || this.#starting) return;
+    const worker = await this.#take(this.options.clock.monotonic()).catch(() => undefined);
+    if (worker && !this.#closed) this.#putBack(worker);
   }
 
   /** Terminates all workers. Running and queued jobs fail. */
@@ -199,32 +207,20 @@ export class EnginePool {
     this.#terminate(worker);
     if (!this.options.keepsWorker || this.#closed) return;
     this.#cancelReplacement();
-    this.#cancelReplacement = this.options.clock.after(IDLE_MS, () => void this.#replace());
-  }
-
-  async #replace(): Promise<void> {
-    if (this.#all.size > 0 || this.#starting) return;
-    // If the start fails, the next job tries again and reports the error.
-    const worker = await this.#take(this.options.clock.monotonic()).catch(() => undefined);
-    if (worker && !this.#closed) this.#putBack(worker);
+    this.#cancelReplacement = this.options.clock.after(IDLE_MS, () => void this.startIdleWorker());
   }
 
   async #start(): Promise<EngineWorker> {
     if (this.#closed) throw closedError();
-    this.#module ??= this.options.module().catch((error) => {
-      this.#module = undefined;
-      throw error;
-    });
-    const module = await this.#module;
-    const memory = await this.options.memory();
-    if (this.#closed) throw closedError();
+    const binary = this.#module ?? this.options.binary();
+    const memory = this.options.memory();
     // Deno aborts the process if it cannot create the event loop of a worker.
     if (!canOpenFiles(WORKER_FILES)) throw new Error(`Cannot start a render engine: ${OUT_OF_FILES}`);
     leaveDeletedDirectory();
     const worker = new EngineWorker(this.options.program, this.#environment, this.options.clock);
     this.#all.add(worker);
     try {
-      await worker.start(module, memory);
+      this.#module = await worker.start(binary, memory);
       return worker;
     } catch (error) {
       this.#terminate(worker);
@@ -272,9 +268,11 @@ class EngineWorker {
     });
   }
 
-  async start(module: WebAssembly.Module, memory: Uint8Array<ArrayBuffer>): Promise<void> {
-    const { buffer, byteOffset, length } = memory;
-    await this.#send({ module, memory: { buffer, byteOffset, length }, environment: this.environment }, [buffer]);
+  /** Returns the compiled module. */
+  async start(binary: Compressed | WebAssembly.Module, memory: Compressed): Promise<WebAssembly.Module> {
+    const buffers = "buffer" in binary ? [binary.buffer, memory.buffer] : [memory.buffer];
+    const response = await this.#send({ binary, memory, environment: this.environment }, buffers);
+    return (response as { module: WebAssembly.Module }).module;
   }
 
   async run(

@@ -4,24 +4,26 @@ import { EnginePool, EXTRA_WORKER_MS, IDLE_MS, MAX_KEPT_BYTES } from "./pool.ts"
 
 /** A fake engine that returns each job, but never finishes an empty one. The first byte is its MiB. */
 const PROGRAM = `import { parentPort } from "node:worker_threads";
-parentPort.on("message", ({ module, memory, job }) => {
+parentPort.on("message", ({ binary, memory, job }) => {
   if (ArrayBuffer.isView(memory ?? job)) throw new Error("a typed array takes seconds to receive");
-  if (module) parentPort.postMessage({ ready: true });
+  if (binary) parentPort.postMessage({ module: new WebAssembly.Module(new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0])) });
   else if (job.byteLength > 0) parentPort.postMessage({ output: job, memoryBytes: new Uint8Array(job)[0] * 2 ** 20 });
 });`;
+
+const createFile = () => ({ buffer: new ArrayBuffer(0), byteOffset: 0, length: 0 });
 
 function createPool(hasSpareCores = false, keepsWorker = false) {
   const clock = new FakeClock();
   const counts = { compiled: 0, started: 0 };
   const pool = new EnginePool({
     program: new URL(`data:text/javascript,${encodeURIComponent(PROGRAM)}`),
-    module() {
+    binary() {
       counts.compiled++;
-      return WebAssembly.compile(new Uint8Array([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0]));
+      return createFile();
     },
-    async memory() {
+    memory() {
       counts.started++;
-      return new Uint8Array();
+      return createFile();
     },
     workers: 2,
     maxReuseBytes: 2 * MAX_KEPT_BYTES,
@@ -50,6 +52,15 @@ Deno.test("a burst of small jobs uses one worker, which ends when it is idle and
   assert.deepEqual([pool.size, counts.compiled], [1, 1]);
   pool.close();
   assert.equal(clock.pending, 0);
+});
+
+Deno.test("a worker that is started in advance needs no turn of the event loop, and gets the first job", async () => {
+  using context = createPool();
+  const { pool, counts, run } = context;
+  void pool.startIdleWorker();
+  assert.equal(pool.size, 1);
+  await run([1]);
+  assert.deepEqual([pool.size, counts], [1, { compiled: 1, started: 1 }]);
 });
 
 Deno.test("a pool that keeps a worker starts none for a job after five idle minutes", async () => {

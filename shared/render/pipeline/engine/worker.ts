@@ -1,27 +1,35 @@
 /**
- * The worker script, which receives the compiled module and then runs one job at a time. It has few imports,
+ * The worker script, which starts the engines and then runs one job at a time. It has few imports,
  * because `deno task build` embeds it as a separate script.
  *
  * Messages carry ArrayBuffers. Deno searches each message for ports, and would visit every byte of a typed array.
  * @module
  */
 import { parentPort } from "node:worker_threads";
+import { zstdDecompressSync } from "node:zlib";
 import { Wasi } from "./wasi.ts";
 
+/** A file in the Zstandard format. The worker decompresses it, so that the main thread is free meanwhile. */
+export interface Compressed {
+  buffer: ArrayBuffer;
+  byteOffset: number;
+  length: number;
+}
+
 interface Setup {
-  module: WebAssembly.Module;
-  memory: { buffer: ArrayBuffer; byteOffset: number; length: number };
+  binary: Compressed | WebAssembly.Module;
+  memory: Compressed;
   environment: Record<string, string>;
 }
 
-/** A message to a worker. The first carries the module and its initial memory, and the rest carry jobs. */
+/** A message to a worker. The first carries the binary and its initial memory, and the rest carry jobs. */
 export type ToWorker =
   | Setup
   | { job: ArrayBuffer; maxOutputBytes: number; maxMemoryBytes: number };
 
 /** A worker's response to one message. After `crashed` or `needsMemory`, the worker must be discarded. */
 export type FromWorker =
-  | { ready: true }
+  | { module: WebAssembly.Module }
   | { output: ArrayBuffer; memoryBytes: number }
   | { tooLarge: number }
   | { needsMemory: true }
@@ -36,6 +44,9 @@ interface Program {
   /** Runs the job. Returns the result's address in the upper 32 bits and its size in the lower 32 bits. */
   run(): bigint;
 }
+
+/** The chunk size exceeds the size of both files, because joining several chunks would double the memory. */
+const CHUNK_BYTES = 2 ** 25;
 
 const port = parentPort as {
   on(event: "message", listener: (message: ToWorker) => void): void;
@@ -60,17 +71,38 @@ function allowInterruption(): Promise<void> {
   });
 }
 
-async function start({ module, memory, environment }: Setup): Promise<void> {
+/** Detaching frees a buffer without waiting for a garbage collection. */
+function free(buffer: ArrayBuffer): void {
+  buffer.transfer(0);
+}
+
+function decompress({ buffer, byteOffset, length }: Compressed): Uint8Array<ArrayBuffer> {
+  const content = zstdDecompressSync(new Uint8Array(buffer, byteOffset, length), { chunkSize: CHUNK_BYTES });
+  free(buffer);
+  return content as Uint8Array<ArrayBuffer>;
+}
+
+function compile(binary: Compressed): Promise<WebAssembly.Module> {
+  const content = decompress(binary);
+  // V8 copies the binary, and validates it on other threads.
+  const compiling = WebAssembly.compile(content);
+  free(content.buffer);
+  return compiling;
+}
+
+async function start({ binary, memory, environment }: Setup): Promise<void> {
+  const compiling = "buffer" in binary ? compile(binary) : binary;
+  const content = decompress(memory);
+  const module = await compiling;
   wasi = new Wasi(environment, checkMemory);
   const instance = await WebAssembly.instantiate(module, wasi.imports(module));
   program = instance.exports as unknown as Program;
-  new Uint8Array(program.memory.buffer).set(new Uint8Array(memory.buffer, memory.byteOffset, memory.length));
-  // Detaching frees the buffer without waiting for a garbage collection.
-  memory.buffer.transfer(0);
+  new Uint8Array(program.memory.buffer).set(content);
+  free(content.buffer);
   wasi.attach(program.memory);
   program._initialize();
   await allowInterruption();
-  port.postMessage({ ready: true });
+  port.postMessage({ module });
 }
 
 function run(job: Uint8Array, maxOutputBytes: number): void {
@@ -86,7 +118,7 @@ function run(job: Uint8Array, maxOutputBytes: number): void {
 
 port.on("message", async (data) => {
   try {
-    if ("module" in data) await start(data);
+    if ("binary" in data) await start(data);
     else {
       maxMemoryBytes = data.maxMemoryBytes;
       run(new Uint8Array(data.job), data.maxOutputBytes);

@@ -1,0 +1,15 @@
+/** Predicts from the arguments whether a command will render, before its modules are loaded. @module */
+
+/** A wrong answer costs only time. */
+export function needsEngines([command, ...args]: readonly string[]): boolean {
+  if (command === "plan") return args.includes("--local");
+  return command === "render" && args.some((arg) => exists(`${arg}/Chart.yaml`) || exists(`${arg}/kustomization.yaml`));
+}
+
+function exists(path: string): boolean {
+  try {
+    return Deno.statSync(path).isFile;
+  } catch {
+    return false;
+  }
+}
