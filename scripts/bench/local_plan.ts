@@ -1,5 +1,4 @@
 /** `deno task bench:local-plan`: measures new processes of `convoy plan --local`, as the npm package starts them. @module */
-import { cp, mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { formatRows } from "../../cli/common/output.ts";
 import {
@@ -11,12 +10,10 @@ import {
   fluxKustomization,
   LocalClone,
 } from "../../tests/harness/fixtures/local_plans.ts";
-import { buildBundle, DIST } from "../build/bundle.ts";
 import { withTempDir } from "../build/run.ts";
 import { createCommand, integerAtLeast } from "../command.ts";
-import { ROOT } from "../repository.ts";
+import { installLauncher } from "./launcher.ts";
 
-const LAUNCHER = "scripts/package/convoy.sh";
 const MAX_GROWTH = 3;
 const MAX_PEER_SHARE = 0.1;
 const MAX_MIB = 300;
@@ -65,18 +62,14 @@ const { applications, rounds, clone, base, peer, check } = createCommand(
   .opts<{ applications: number; rounds: number; clone?: string; base: string; peer?: string; check?: boolean }>();
 
 const rows = [["workload", "CPU s", "MiB", "ratio", "goal", ""]];
-await buildBundle();
 await withTempDir(async (dir) => {
-  await mkdir(join(dir, "node_modules/@deno/runtime"), { recursive: true });
-  await symlink(Deno.execPath(), join(dir, "node_modules/@deno/runtime/deno"));
-  await symlink(DIST, join(dir, "dist"));
-  await cp(join(ROOT, LAUNCHER), join(dir, LAUNCHER));
+  const launcher = await installLauncher(dir);
   const plan = async (folder: string, base: string): Promise<Usage> => {
     const usages: Usage[] = [];
     for (let round = 0; round < rounds; round++) {
       // As in a CI job, neither a chart nor compiled code is cached.
       const run = (cache: string) =>
-        measure([join(dir, LAUNCHER), "plan", "--local", "--base", base], folder, {
+        measure([launcher, "plan", "--local", "--base", base], folder, {
           XDG_CACHE_HOME: cache,
           DENO_DIR: join(cache, "deno"),
         });

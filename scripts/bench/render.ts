@@ -9,7 +9,10 @@ import { createEngines, type Engines, prepareRender, renderJob } from "../../sha
 import { IDLE_MS } from "../../shared/render/pipeline/engine/pool.ts";
 import { CHARTS_DIR } from "../../tests/inputs/mod.ts";
 import { pinnedProgram } from "../../tests/external/kube/binaries.ts";
+import { withTempDir } from "../build/run.ts";
+import { installLauncher } from "./launcher.ts";
 
+const DEFAULT_CHART = join(CHARTS_DIR, "web");
 const OBJECTS = 300;
 /** Number of unmeasured renders, which give V8 time to optimize the engines. */
 const WARM_UP = 20;
@@ -26,17 +29,36 @@ export interface RenderFigure {
 }
 
 interface Workload {
-  engine: string;
   name: string;
-  /** A folder with a single object, used to measure the engine's startup time. */
-  small: string;
   folder: string;
   /** Returns the reference binary and its arguments. `i` varies the input between runs. */
   referenceCommand(i: number): Promise<[string, string[]]>;
 }
 
+/** Measures new processes of `convoy render`, as the npm package starts them. An unmeasured run fills V8's code cache. */
+export function benchStart(rounds: number, chart: string = DEFAULT_CHART): Promise<RenderFigure[]> {
+  return withTempDir(async (dir) => {
+    const launcher = await installLauncher(dir);
+    await writeSources(dir);
+    const figures: RenderFigure[] = [];
+    for (
+      const [name, folder, maxMs] of [
+        ["a chart of one object", join(dir, "chart"), 260],
+        ["a kustomization of one object", join(dir, "kustomization"), 360],
+        [`the chart ${basename(chart)}`, chart, 360],
+      ] as const
+    ) {
+      const samples: number[] = [];
+      for (let i = 0; i <= rounds; i++) samples.push(await measureProgram(launcher, ["render", folder]));
+      const ms = median(samples.slice(1));
+      figures.push({ work: `${name}: new process`, ours: ms, unit: "ms", goal: `< ${maxMs}`, ok: ms < maxMs });
+    }
+    return figures;
+  });
+}
+
 /** Renders each workload `rounds` times, alternating between the embedded engine and the reference binary. */
-export async function benchRender(rounds: number, chart = join(CHARTS_DIR, "web")): Promise<RenderFigure[]> {
+export async function benchRender(rounds: number, chart: string = DEFAULT_CHART): Promise<RenderFigure[]> {
   tuneAllocator();
   const dir = await mkdtemp(join(tmpdir(), "convoy-bench-render-"));
   const engines = createEngines({ workers: 1 });
@@ -47,9 +69,7 @@ export async function benchRender(rounds: number, chart = join(CHARTS_DIR, "web"
     const values = join(dir, "values.yaml");
     const workloads: Workload[] = [
       {
-        engine: "Helm",
         name: `the chart ${basename(chart)}`,
-        small: join(dir, "chart"),
         folder: chart,
         async referenceCommand(i) {
           await writeFile(values, buildValues(i));
@@ -57,8 +77,6 @@ export async function benchRender(rounds: number, chart = join(CHARTS_DIR, "web"
         },
       },
       {
-        engine: "Kustomize",
-        small: join(dir, "kustomization"),
         name: `a kustomization of ${OBJECTS} objects`,
         folder: dir,
         referenceCommand: () => Promise.resolve([kustomize, ["build", dir]]),
@@ -66,26 +84,13 @@ export async function benchRender(rounds: number, chart = join(CHARTS_DIR, "web"
     ];
     const figures: RenderFigure[] = [];
     for (const workload of workloads) {
-      const cold = await measureMs(() => renderEmbedded(engines, workload.small, 0));
-      figures.push({
-        work: `${workload.engine} startup with one object`,
-        ours: cold,
-        unit: "ms",
-        goal: "< 1000",
-        ok: cold < 1000,
-      });
       for (let i = 0; i < WARM_UP; i++) await renderEmbedded(engines, workload.folder, i);
       const embeddedMs: number[] = [];
       const referenceMs: number[] = [];
       for (let i = 0; i < rounds; i++) {
         embeddedMs.push(await measureMs(() => renderEmbedded(engines, workload.folder, WARM_UP + i)));
         const [program, args] = await workload.referenceCommand(i);
-        referenceMs.push(
-          await measureMs(async () => {
-            const { success } = await new Deno.Command(program, { args, stdout: "piped", stderr: "null" }).output();
-            if (!success) throw new Error(`${program} ${args.join(" ")} failed`);
-          }),
-        );
+        referenceMs.push(await measureProgram(program, args));
       }
       const [embeddedRate, referenceRate] = [1000 / median(embeddedMs), 1000 / median(referenceMs)];
       figures.push({
@@ -137,7 +142,12 @@ async function writeSources(dir: string): Promise<void> {
   await mkdir(join(dir, "kustomization"));
   await writeFile(join(dir, "chart/Chart.yaml"), "apiVersion: v2\nname: small\nversion: 1.0.0\n");
   await writeFile(join(dir, "chart/templates/a.yaml"), "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n");
-  await writeFile(join(dir, "kustomization/kustomization.yaml"), "configMapGenerator: [{name: a, literals: [a=b]}]\n");
+  // The patch makes Kustomize load its OpenAPI schema.
+  await writeFile(
+    join(dir, "kustomization/kustomization.yaml"),
+    "configMapGenerator: [{name: a, literals: [a=b]}]\n" +
+      'patches: [{patch: "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {a: c}}"}]\n',
+  );
   const names = Array.from({ length: OBJECTS }, (_, i) => `${i}.yaml`);
   await writeFile(
     join(dir, "kustomization.yaml"),
@@ -155,6 +165,13 @@ async function writeSources(dir: string): Promise<void> {
         `spec: {replicas: 2, selector: {matchLabels: {app: a${i}}}, template: ${template}}\n`,
     );
   }
+}
+
+function measureProgram(program: string, args: string[]): Promise<number> {
+  return measureMs(async () => {
+    const { success } = await new Deno.Command(program, { args, stdout: "piped", stderr: "null" }).output();
+    if (!success) throw new Error(`${program} ${args.join(" ")} failed`);
+  });
 }
 
 async function measureMs(run: () => Promise<void>): Promise<number> {
