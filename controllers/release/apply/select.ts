@@ -26,10 +26,9 @@ type SelectContext = Uses<
  */
 export function selectObjects(ctx: SelectContext, { plan, items, rendered: { renderRef } }: DesiredState): boolean {
   const { release, status, now, applyCache: cache } = ctx;
-  const applyId = `${renderRef} ${release.metadata.generation}`;
   const entries = managedEntries(ctx.inventory()).filter((entry) => entry.renderRef === renderRef);
-  if (plan.scope === "All" || !cache.isFor(applyId)) {
-    cache.reset(applyId);
+  if (!cache.isFor(release, renderRef, plan)) {
+    cache.reset(release, renderRef);
     ctx.hookCache.delays.clear();
     ctx.driftCache.reset();
     if (plan.scope === "Drifted" && !ctx.inventory()) {

@@ -1,7 +1,9 @@
 /** Cached results of the current apply. @module */
-import type { InventoryEntry } from "../../../shared/api/mod.ts";
+import type { InventoryEntry, Release } from "../../../shared/api/mod.ts";
+import type { DesiredState } from "../../../shared/release/desired/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import type { WithheldObject } from "../../../shared/release/gates/withheld.ts";
+import type { ApplyProgress } from "../../../shared/release/changes/fleet_limit.ts";
 import { isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 
 export type ApplyResult =
@@ -24,6 +26,12 @@ export function awaitsDependency(result: ApplyResult): boolean {
 interface RetryState {
   attempts: number;
   dueAt: number;
+}
+
+type ApplyPlan = DesiredState["plan"];
+
+function identifyApply({ metadata }: Release, renderRef: string): string {
+  return `${renderRef} ${metadata.generation}`;
 }
 
 /** The cached apply state of one Release. If it is lost, an unfinished apply is repeated. */
@@ -52,13 +60,26 @@ export class ApplyCache {
   overwritesNothing: string | undefined;
   /** `Target.epoch` at the last apply. */
   epoch: number | undefined;
+  /** The dry runs for `spec.hub.maxDelete`. They precede {@link reset}, and are kept until the apply is complete. */
+  readonly dryRuns: ApplyProgress["dryRuns"] = new Map();
+  /** Whether the last reconcile has left objects unsent only to free its worker. */
+  hasYielded = false;
 
-  isFor(applyId: string): boolean {
-    return this.#applyId === applyId;
+  /** Whether the results stay valid for this apply. */
+  isFor(release: Release, renderRef: string, { scope }: ApplyPlan): boolean {
+    return scope !== "All" && this.#applyId === identifyApply(release, renderRef);
   }
 
-  reset(applyId: string): void {
-    this.#applyId = applyId;
+  /** Returns what the earlier reconciles have done of this apply. A reconcile calls it once. */
+  takeProgress(release: Release, renderRef: string, plan: ApplyPlan): ApplyProgress {
+    const isSame = this.isFor(release, renderRef, plan);
+    const isContinued = isSame && this.hasYielded;
+    this.hasYielded = false;
+    return { isAccepted: (id) => isSame && this.isAccepted(id), isContinued, dryRuns: this.dryRuns };
+  }
+
+  reset(release: Release, renderRef: string): void {
+    this.#applyId = identifyApply(release, renderRef);
     this.results.clear();
     this.unchanged.clear();
     this.staleHealth.clear();

@@ -153,8 +153,9 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   const result = await catchTargetErrors(release, async () => {
     // `spec.hub.maxDelete` is checked here and not in a gate. A user's confirmation refers to a specific rollout, so
     // `recordStart` must have added that rollout to the status first.
+    const progress = ctx.applyCache.takeProgress(release, rendered.renderRef, desired.plan);
     const withheld = await decideWithheld(
-      { ...rolloutCtx, explainEmptyRender: (child) => explainEmptyRender(rolloutCtx, child) },
+      { ...rolloutCtx, progress, explainEmptyRender: (child) => explainEmptyRender(rolloutCtx, child) },
       items,
     );
     if (plan.rollout) outcome.started = { ...outcome.started, unapplied: listUnapplied(items, toResults(withheld)) };

@@ -86,6 +86,8 @@ export async function reconcileRollout(
   const { next, hooks, pruned } = execution;
   const summary = summarizeApply(allowed, cache.results, revision, describeWait(next));
   const isComplete = summary.complete && withheld.objects.size === 0;
+  cache.hasYielded = next.do === "apply";
+  if (isComplete) cache.dryRuns.clear();
 
   const hasFailures = cache.results.size > countAccepted();
   if (hasFailures && isRetryDue) {

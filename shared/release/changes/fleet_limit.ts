@@ -23,6 +23,8 @@ import { findUninstalls, predictChanges, type UninstallContext } from "./fleet_l
 import { isHubInput, loadFinder } from "./fleet_limit/hub_changes.ts";
 import type { Uninstall } from "./fleet_limit/set_effect.ts";
 
+export type { ApplyProgress } from "./fleet_limit/hub_changes.ts";
+
 const FLEET_KINDS: ReadonlySet<string> = new Set([
   ...["Release", "ReleaseSet", "Cluster"].map((kind) => `${GROUP}/${kind}`),
   "/Namespace",

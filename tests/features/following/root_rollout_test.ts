@@ -1,8 +1,9 @@
 /** A root's rollout does not depend on the applications that another tool deploys. */
 import assert from "node:assert/strict";
-import { API_VERSION, RELEASES } from "../../../shared/api/mod.ts";
+import { API_VERSION, GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
-import { child } from "../reporting/commit_cases.ts";
+import { startFleet } from "../../harness/simulated_fleet.ts";
+import { child, type Files, installRoot } from "../reporting/commit_cases.ts";
 import { content, converted, testObserved } from "./observed_children.ts";
 
 testObserved("broken applications neither fail a root nor delay its prune", {
@@ -28,6 +29,36 @@ testObserved("the removal of a switched or a hand-written child still needs a co
   await shop.push({ "hub/api.prod.yaml": undefined, "hub/own.yaml": undefined, "hub/db.prod.yaml": undefined });
   assert.match(await fleet.describe(RELEASES, "root", "Applied"), /^PruneBlocked: .* delete 2 objects in the hub/);
   await fleet.expect({ api: "1 -" });
+});
+
+Deno.test("an apply that takes several reconciles sends at most one dry run for each child", async () => {
+  await using stack = new AsyncDisposableStack();
+  const dryRuns: string[] = [];
+  const fleet = await startFleet(stack, ["c1"], {
+    tamper: (transport) => ({
+      ...transport,
+      request(request) {
+        if (/\/releases\/app-.*dryRun=/.test(request.path)) dryRuns.push(request.path);
+        return transport.request(request);
+      },
+    }),
+  });
+  await fleet.commit(child("first", { suspend: true }));
+  await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
+  await installRoot(fleet);
+  // The drift loop has its own dry runs.
+  fleet.convoy.killProcess("observer");
+  const count = 260;
+  for (const [maxPrune, expected] of [[2, 0], [1, count]]) {
+    const spec = { maxPrune, suspend: true };
+    const files: Files[] = Array.from({ length: count }, (_, i) => child(`app-${i}`, spec));
+    const commit = await fleet.commit(Object.assign({}, ...files));
+    await fleet.until(
+      () => fleet.describe(RELEASES, "root", "Applied"),
+      new RegExp(`^Applied: .*${commit.slice(0, 7)}`),
+    );
+    assert.deepEqual([dryRuns.length, new Set(dryRuns).size], [expected, expected]);
+  }
 });
 
 Deno.test("a following root assesses none of its children", () => {

@@ -1,4 +1,5 @@
 /** Predicts what applying a Render would do to the objects in the hub. @module */
+import { hash } from "node:crypto";
 import {
   DELETION_POLICY_ANNOTATION,
   goesToHub,
@@ -8,7 +9,7 @@ import {
   releaseSpec,
 } from "../../../api/mod.ts";
 import { findUnapplied, MAX_UNAPPLIED } from "../../../api/state/mod.ts";
-import { equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
+import { equalJson, isObject, type JsonObject, stringifyJson } from "../../../base/json/mod.ts";
 import { APPLY_MANAGER } from "../../../cluster/apply/mod.ts";
 import { getOwner } from "../../../cluster/target/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
@@ -23,7 +24,16 @@ export type ChangeContext =
   & Uses<
     "release" | "status" | "rendered" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
   >
-  & { renderer: Pick<Uses<"renderer">["renderer"], "loadContent"> };
+  & { renderer: Pick<Uses<"renderer">["renderer"], "loadContent">; progress?: ApplyProgress };
+
+/** What the earlier reconciles of the same apply have done. A large apply takes many, which must not repeat dry runs. */
+export interface ApplyProgress {
+  isAccepted(id: string): boolean;
+  /** Whether this reconcile directly continues one that has yielded its worker. */
+  isContinued: boolean;
+  /** The results of dry runs by entry ID, with a digest of their inputs and the live object's resourceVersion. */
+  dryRuns: Map<string, { basis: string; version: string | undefined; result: Unstructured }>;
+}
 
 /** Whether the object is in the hub and can influence a Release. */
 export function isHubInput({ release }: ChangeContext, { group = "", kind }: EntryKey): boolean {
@@ -54,8 +64,9 @@ export async function listHubItems(
   const finders = await Promise.all(renderRefs.values().map((renderRef) => loadFinder(ctx, renderRef)));
   const isTruncated = status.unapplied?.length === MAX_UNAPPLIED;
   const isEdited = (item: ApplyItem): boolean =>
-    isTruncated || findUnapplied(status, item.id) !== undefined ||
-    finders.some((find) => !equalJson(find?.(item), item.object));
+    !ctx.progress?.isAccepted(item.id) &&
+    (isTruncated || findUnapplied(status, item.id) !== undefined ||
+      finders.some((find) => !equalJson(find?.(item), item.object)));
   return items.filter((item) => isHubInput(ctx, item)).map((item) => ({ item, isEdited: isEdited(item) }));
 }
 
@@ -112,14 +123,9 @@ async function predictObject(
   item: ApplyItem,
   live?: Unstructured,
 ): Promise<Unstructured | undefined> {
-  const { object, resource, namespace } = item;
+  const { object, namespace } = item;
   const manifest = { ...object, metadata: { ...object.metadata, ...(namespace && { namespace }) } };
-  const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal: ctx.signal };
-  const predicted = resource &&
-    await ctx.target.client.apply<Unstructured>(resource, manifest, options).catch((error) => {
-      if (error instanceof StatusError && error.code < 500 && error.code !== 429) return undefined;
-      throw error;
-    });
+  const predicted = await dryRun(ctx, item, manifest, live);
   if (predicted && (!live || getOwner(live)?.uid)) return predicted;
   // The dry run is not reliable here, so estimate the result. If it was rejected, an earlier wave may still make the
   // object acceptable. If the object is being adopted, the real apply also removes the fields that kubectl applied.
@@ -131,4 +137,31 @@ async function predictObject(
   const spec = schema.safeParse({ ...Object.fromEntries(kept), ...(isObject(object.spec) && object.spec) }).data;
   // The API server rejects an invalid spec, so the live object would stay as it is.
   return spec ? { ...base, metadata: manifest.metadata, spec: spec as JsonObject } : live;
+}
+
+/** Returns undefined if the hub rejects the manifest. */
+async function dryRun(
+  { target, signal, progress }: ChangeContext,
+  { id, resource }: ApplyItem,
+  manifest: Unstructured,
+  live: Unstructured | undefined,
+): Promise<Unstructured | undefined> {
+  const basis = digestBasis(manifest, live);
+  const known = progress?.dryRuns.get(id);
+  const version = live?.metadata.resourceVersion;
+  // After a pause, another version may mean other field owners, which the cached object does not show.
+  if (known?.basis === basis && (progress!.isContinued || known.version === version)) return known.result;
+  const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal };
+  const result = resource && await target.client.apply<Unstructured>(resource, manifest, options).catch((error) => {
+    if (error instanceof StatusError && error.code < 500 && error.code !== 429) return undefined;
+    throw error;
+  });
+  if (result) progress?.dryRuns.set(id, { basis, version, result });
+  return result;
+}
+
+/** A write of the status does not change the digest. */
+function digestBasis(manifest: Unstructured, live: Unstructured | undefined): string {
+  const { uid, generation, resourceVersion, labels, annotations } = live?.metadata ?? {};
+  return hash("sha256", stringifyJson([manifest, uid, generation ?? resourceVersion, labels, annotations]));
 }
