@@ -262,10 +262,11 @@ function addUnaffectingCommits(hub: CommitLookup, release: Release): Release {
 }
 
 function describeCarried({ metadata: { resourceVersion }, status }: Release): object {
-  const { source, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators, history } = status!;
+  const { source, next, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators, history } =
+    status!;
   return {
     resourceVersion,
-    status: { source, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators },
+    status: { source, next, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators },
     equalRevisions: history?.at(-1)?.equalRevisions,
   };
 }

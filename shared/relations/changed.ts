@@ -23,7 +23,7 @@ import {
 } from "../api/state/mod.ts";
 import { getOwner } from "../cluster/target/mod.ts";
 import { parseReleaseKey } from "../hub/mod.ts";
-import { type Branch, carryRevisions, MAX_COMMITS } from "../hub/unaffected/mod.ts";
+import { type Branch, carryRevisions, getRenderedSource, MAX_COMMITS } from "../hub/unaffected/mod.ts";
 import { keyOf } from "../kube/client/mod.ts";
 import { findCondition } from "../kube/controller/mod.ts";
 import { type Followed, listReadSources, qualify } from "../releaseset/order/mod.ts";
@@ -337,11 +337,12 @@ export class Changes {
   #readRelease(release: Release): Reads {
     const inputs = this.listInputs(release).filter(({ kind }) => kind !== "Generator");
     const valuesPaths = listValuesPaths(release.spec.render.helm);
-    const { reads } = release.status?.source ?? {};
+    const source = getRenderedSource(release);
+    const reads = source?.reads;
     if (inputs.some(({ followed }) => this.#isUnlisted(keyOf(followed)))) return ALL_FILES;
     return {
       recorded: reads && inputs.flatMap(({ kind }) => (kind === "Source" ? reads.paths : reads.valuesPaths) ?? ["."]),
-      age: this.branch.findAge(inputs[0]?.applied),
+      age: this.branch.findAge(inputs[0]?.read(source)),
       named: inputs.flatMap(({ kind }) =>
         kind === "Source"
           ? [...listNamedPaths(release.spec), ...release.status?.otherPaths ?? []]

@@ -16,6 +16,7 @@ import { haveSameRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import { getRelease } from "../../../shared/hub/mod.ts";
 import {
   carryRevisions,
+  getRenderedSource,
   hasRecordedCommits,
   hasUnchangedFiles,
   isFetched,
@@ -114,7 +115,8 @@ export class DeferredCommits {
 
   /** Marks a reconcile until the result is disposed. Its status is unknown until then. */
   track(key: string): Disposable {
-    const before = this.#read(key)?.status?.source;
+    const release = this.#read(key);
+    const before = release && getRenderedSource(release);
     const running = { isWoken: false };
     this.#reconciling.set(key, running);
     return {
@@ -132,7 +134,7 @@ export class DeferredCommits {
     const release = this.#read(key);
     if (!release || hasRecordedCommits(repositories, release)) return this.#forget(key);
     if (!hasUnchangedFiles(repositories, release)) return this.#reconcileNow(key);
-    if (!this.#deferred.get(key)!.isDue || haveSameRevisions(before, release.status!.source!)) return;
+    if (!this.#deferred.get(key)!.isDue || haveSameRevisions(before, getRenderedSource(release)!)) return;
     this.#forget(key);
     this.#defer(key, FIRST_WRITE_MS);
   }

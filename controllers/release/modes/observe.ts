@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { activeRender, clusterKey, type Release } from "../../../shared/api/mod.ts";
+import { activeRender, clusterKey, type Release, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import {
   getFailureStage,
   isObservedApplication,
@@ -46,7 +46,7 @@ import type { Outcome } from "../status/outcome.ts";
 import { RENDER_GATES } from "../../../shared/release/gates/gates.ts";
 import type { RenderContext } from "../../../shared/release/context.ts";
 
-type Observed = Pick<RenderContext, "target" | "rendered" | "objects">;
+type Observed = Pick<RenderContext, "target" | "rendered" | "objects"> & { source: ReleaseStatus["source"] };
 
 export const observeMode: Mode<Observed> = {
   async select(ctx) {
@@ -116,11 +116,12 @@ async function selectObserved(ctx: ReconcileContext): Promise<Observed | Blocked
     if (candidate instanceof ParentPending && applied?.reason === "ObserveOnly") {
       return new Blocked(applied.reason, applied.message, candidate.requeueAfter);
     }
-    const rendered = candidate instanceof Blocked ? candidate : await candidate.load();
+    if (candidate instanceof Blocked) return candidate;
+    const rendered = await candidate.load();
     if (rendered instanceof Blocked) return rendered;
     const overridden = applyOverridesOrBlock(rendered.objects, release, wallTime);
     if (overridden instanceof Blocked) return overridden;
-    return { target: await getTarget(ctx), rendered, objects: overridden.objects };
+    return { target: await getTarget(ctx), rendered, objects: overridden.objects, source: candidate.source };
   } catch (error) {
     if (!(error instanceof ArtifactPendingError)) throw error;
     const { reason, message } = awaitArtifact(release, error);
@@ -128,7 +129,7 @@ async function selectObserved(ctx: ReconcileContext): Promise<Observed | Blocked
   }
 }
 
-async function observe(ctx: ReconcileContext, { target, rendered, objects }: Observed): Promise<Outcome> {
+async function observe(ctx: ReconcileContext, { target, rendered, objects, source }: Observed): Promise<Outcome> {
   const { release, writer } = ctx;
   const { renderRef, revision, digest } = rendered;
   const notes = computeRenderWarnings(ctx, { rendered, objects });
@@ -154,7 +155,15 @@ async function observe(ctx: ReconcileContext, { target, rendered, objects }: Obs
     const blocked = describeObservation(release, `; comparing ${formatCount(items.length, "object")} of ${revision}`);
     if (digest === undefined) return { blocked, next, notes };
     const sourceRender = { ...pickRevisions(rendered), renderRef };
-    return { blocked, next, notes, attempted: pickRevisions(rendered), sourceRender, changedValues };
+    const inputs = source?.reads && { generation: release.metadata.generation!, digest, reads: source.reads };
+    return {
+      blocked,
+      next: inputs ? { ...next!, observed: inputs } : next,
+      notes,
+      attempted: pickRevisions(rendered),
+      sourceRender,
+      changedValues,
+    };
   });
   return { ...result instanceof Blocked ? { blocked: result } : result, isSyncHandled: true };
 }

@@ -18,7 +18,7 @@ import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { getRemoteSettings, type RemoteSettings } from "../../../shared/render/pipeline/mod.ts";
 import type { ArtifactRequest, MayUseSource } from "../common/mod.ts";
-import { hasUnchangedFiles } from "../../../shared/hub/unaffected/mod.ts";
+import { getRenderedSource, hasUnchangedFiles } from "../../../shared/hub/unaffected/mod.ts";
 
 const BY_SOURCE = "release-by-chart-source";
 
@@ -122,7 +122,7 @@ export class ChartLocations {
 /** Whether a Release has rendered the same files without dependencies, so that they need not be searched again. */
 function needsNothing(user: SourceUser, source: Source): boolean {
   const release = user as Release;
-  if (source.kind !== "GitRepository" || release.status?.source?.reads?.hasDependencies) return false;
+  if (source.kind !== "GitRepository" || getRenderedSource(release)?.reads?.hasDependencies) return false;
   return hasUnchangedFiles({ get: (key) => key === keyOf(source) ? source as GitRepository : undefined }, release);
 }
 

@@ -28,6 +28,18 @@ export const retention = {
 export const healthStates = ["Healthy", "Progressing", "Degraded", "Suspended", "Missing", "Unknown"] as const;
 export type HealthState = typeof healthStates[number];
 
+const reads = z.object({
+  paths: atomicList(z.string()).optional().describe(
+    "The files and directories that the render reads in a Git source.",
+  ),
+  valuesPaths: atomicList(z.string()).optional().describe("The files that it reads in the values repository."),
+  valuesDigest: z.string().optional().describe("Digest of the files of the values repository."),
+  releases: atomicList(z.string()).optional().describe(
+    "The Releases that manage its referenced values or its ReleaseSet, as NAMESPACE/NAME.",
+  ),
+  hasDependencies: z.boolean().optional().describe("Whether it needs fetched chart dependencies or remote bases."),
+}).optional().describe("What a commit must change to affect the Release. If omitted, every commit is reconciled.");
+
 const count = (qualifier: string) => int(0).describe(`Number of objects ${qualifier}.`);
 
 const valuesRevision = z.string().optional().describe("Revision of spec.render.helm.valuesRepository.");
@@ -139,17 +151,7 @@ export const releaseStatus = z.object({
         "Up to 10 Renders that it keeps away, newest first. Omitted once the source is reverted.",
       ),
     }).optional().describe("What a user has rolled back, until the Release rolls out another Render of its source."),
-    reads: z.object({
-      paths: atomicList(z.string()).optional().describe(
-        "The files and directories that the render reads in a Git source.",
-      ),
-      valuesPaths: atomicList(z.string()).optional().describe("The files that it reads in the values repository."),
-      valuesDigest: z.string().optional().describe("Digest of the files of the values repository."),
-      releases: atomicList(z.string()).optional().describe(
-        "The Releases that manage its referenced values or its ReleaseSet, as NAMESPACE/NAME.",
-      ),
-      hasDependencies: z.boolean().optional().describe("Whether it needs fetched chart dependencies or remote bases."),
-    }).optional().describe("What a commit must change to affect the Release. If omitted, every commit is reconciled."),
+    reads,
   }).optional().describe("The source revision that the Release was last rendered from."),
   otherPaths: atomicList(z.string()).optional().describe(
     "What the newest commit's render reads outside the Release's directory and source.reads.",
@@ -494,6 +496,11 @@ export const releaseStatus = z.object({
     rolledBack: z.boolean().optional().describe(
       "Whether it still has the changes that convoy rollback has undone, and therefore waits until a user names the fix.",
     ),
+    observed: z.object({
+      generation: int(0).describe("The generation of the spec that was rendered."),
+      digest: z.string().describe("Digest of the source's files."),
+      reads,
+    }).optional().describe("For an observe-only Release, what the Render was made from."),
   }).optional().describe("The Render that is pending while the Release is suspended, pinned, observe-only or waiting."),
   takeoverBase: z.object({ renderRef: retainedRender.renderRef, size: retainedRender.size }).optional().describe(
     "For ignore rules with applyChanges, the Render that was observed when the other tool stopped. The takeover applies later changes of ignored fields.",

@@ -5,14 +5,22 @@ import {
   listGenerators,
   type Release,
   sourceObjectKey,
+  type SourceStatus,
   SYNC_REQUESTED_AT,
 } from "../../api/mod.ts";
-import { hasUnappliedAttempt, pickRevisions, selectMode } from "../../api/state/mod.ts";
+import {
+  hasUnappliedAttempt,
+  isSyncedByReport,
+  pickRevisions,
+  readReleaseState,
+  selectMode,
+} from "../../api/state/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { sharesRevisions } from "../source_use/mod.ts";
 import { arePathsUnchanged } from "./changed_paths.ts";
 import {
   type CommitLookup,
+  getRenderedSource,
   type GitInput,
   isTrue,
   listGitInputs,
@@ -30,16 +38,19 @@ type ReadRevision = Pick<GitInput, "use" | "revision">;
 export function carryRevisions(hub: CommitLookup, release: Release): Release {
   const { repositories, releases } = hub;
   if (!hasUnchangedFiles(repositories, release)) return release;
-  const generated = listGenerators(releases, release).filter(({ spec }) => spec.source.git)
+  const { observeOnly } = release.spec;
+  // An observing Release records no revisions of its generators.
+  const generated = listGenerators(releases, release).filter(({ spec }) => spec.source.git && !observeOnly)
     .map((use) => ({ use, revision: release.status!.attemptedGenerators?.[use.metadata.name] }));
   const outdated = [...listGitInputs(release), ...generated].filter((input) => !isNewest(repositories, input));
   if (outdated.length === 0 || !areManagersDone(hub, release, outdated)) return release;
 
   const status = { ...release.status };
-  const source = status.source = { ...status.source! };
+  const source = { ...getRenderedSource(release)! };
   const valuesUse = getValuesUse(release);
   if (release.spec.source.git) {
-    const { revision, digest } = getArtifact(repositories, release)!;
+    const { revision, digest, commit } = getArtifact(repositories, release)!;
+    if (observeOnly) status.next = { ...status.next!, revision, commit };
     status.attemptedRevision = source.revision = revision;
     source.digest = digest;
   }
@@ -52,13 +63,17 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
     const revision = getArtifact(repositories, use)?.revision;
     if (revision) status.attemptedGenerators = { ...status.attemptedGenerators, [use.metadata.name]: revision };
   }
+  if (observeOnly) {
+    const observed = { ...status.next!.observed!, digest: source.digest!, reads: source.reads };
+    status.next = { ...status.next!, observed };
+  } else status.source = source;
   if (status.sourceRender) status.sourceRender = { ...status.sourceRender, ...pickRevisions(source) };
   return { ...release, status };
 }
 
-/** Whether the Release is rolled out, and no later commit has changed its own files. It may still affect a parent. */
+/** Whether the Release is rolled out or observes, and no later commit has changed its own files. It may still affect a parent. */
 export function hasUnchangedFiles(repositories: Repositories, release: Release): boolean {
-  return isTrue(release, "RolloutSucceeded") && hasAppliedFiles(repositories, release);
+  return (release.spec.observeOnly || isTrue(release, "RolloutSucceeded")) && hasHandledFiles(repositories, release);
 }
 
 /** Whether the status names the fetched commits of the Release's source and values repository. */
@@ -66,20 +81,37 @@ export function hasRecordedCommits(repositories: Repositories, release: Release)
   return listGitInputs(release).every((input) => isNewest(repositories, input));
 }
 
-function hasAppliedFiles(repositories: Repositories, release: Release): boolean {
+function hasHandledFiles(repositories: Repositories, release: Release): boolean {
   const { metadata, spec, status } = release;
-  if (!status?.source?.reads || status.appliedGeneration !== metadata.generation) return false;
-  if (!isTrue(release, "Applied") || hasUnappliedAttempt(status) || selectMode(release) !== "Manage") return false;
+  if (!status || !(selectMode(release) === "Observe" ? isObserving(release) : isApplied(release))) return false;
   // A commit can end or replace each of these, even if it changes no file.
-  if (spec.pin || status.next || status.approval || status.remediation || status.freeze?.override) return false;
+  if (spec.pin || status.approval || status.remediation || status.freeze?.override) return false;
   const request = metadata.annotations?.[SYNC_REQUESTED_AT];
   if (getRestoreState(release) || (request && request !== status.handledSyncRequest)) return false;
   return hasSameFiles(repositories, release);
 }
 
-/** Whether the fetched commits have changed none of the files of the applied Render. */
+function isApplied(release: Release): boolean {
+  const { metadata, status } = release;
+  return status!.appliedGeneration === metadata.generation && selectMode(release) === "Manage" && !status!.next &&
+    isTrue(release, "Applied") && !hasUnappliedAttempt(status);
+}
+
+/** `Applied` alone is no evidence, because it stays while a new spec briefly waits for the parent. */
+function isObserving(release: Release): boolean {
+  const { metadata, spec, status } = release;
+  const { next, attemptedRevision, toolObject } = status!;
+  if (!next?.observed || next.observed.generation !== metadata.generation || spec.hub) return false;
+  const { Applied, InSync } = readReleaseState(release).conditions;
+  // The drift loop compares the recorded commit with the other tool's, and may not read the GitRepository.
+  const awaitsTool = spec.convertedFrom && InSync.current?.status === "False" && !isSyncedByReport(InSync.current) &&
+    toolObject?.state !== "Absent";
+  return !awaitsTool && next.revision === attemptedRevision && Applied.current?.reason === "ObserveOnly";
+}
+
+/** Whether the fetched commits have changed none of the files of the applied or observed Render. */
 export function hasSameFiles(repositories: Repositories, release: Release): boolean {
-  return release.status?.source?.reads !== undefined &&
+  return getRenderedSource(release)?.reads !== undefined &&
     listGitInputs(release).every((input) =>
       arePathsUnchanged(repositories.get(sourceObjectKey(input.use)), input.paths, input)
     );
@@ -107,7 +139,7 @@ function areManagersDone(
       if (!repository) return false;
       for (const own of outdated.filter((own) => sharesRevisions(own.use, use, sources))) {
         if (repository.status?.artifact?.revision !== getArtifact(repositories, own.use)?.revision) return false;
-        if (!hasAppliedFiles(repositories, manager)) return false;
+        if (!hasHandledFiles(repositories, manager)) return false;
         if (suppliesValues && !arePathsUnchanged(repository, paths, { revision: own.revision })) return false;
         queue.push(...listManagers(manager, suppliesValues));
       }
@@ -116,7 +148,7 @@ function areManagersDone(
   return true;
 }
 
-function getArtifact(repositories: Repositories, use: Release): { revision: string; digest: string } | undefined {
+function getArtifact(repositories: Repositories, use: Release): SourceStatus["artifact"] {
   return repositories.get(sourceObjectKey(use))?.status?.artifact;
 }
 

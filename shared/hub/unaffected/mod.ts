@@ -8,7 +8,7 @@ export { addChanges, arePathsUnchanged, isFetched, listDirectories, summarizePat
 export { type EarlierFile, loadCommitArtifact, MAX_BATCH, storeEarlierFiles } from "./commit_artifact.ts";
 export { addEqualRevisions } from "./equal_revisions.ts";
 export { type Carry, type KnownObjects, loadCarried, readCarried, withCarriedRevisions } from "./read_carried.ts";
-export { type CommitLookup, NO_REGISTRIES } from "./release_inputs.ts";
+export { type CommitLookup, getRenderedSource, NO_REGISTRIES } from "./release_inputs.ts";
 export {
   Branch,
   type BranchCommit,

@@ -5,6 +5,7 @@ import {
   listGeneratorNames,
   type Release,
   type ReleaseLookup,
+  type ReleaseStatus,
   SET_REVISION,
 } from "../../api/mod.ts";
 import { isCurrent } from "../../api/state/mod.ts";
@@ -19,7 +20,7 @@ export interface CommitLookup {
   releases: ReleaseLookup;
 }
 
-/** A Git input, as the last complete apply recorded it. */
+/** A Git input, as {@link getRenderedSource} has it. */
 export interface GitInput {
   use: Release;
   field: "revision" | "valuesRevision";
@@ -30,8 +31,17 @@ export interface GitInput {
 
 export const NO_REGISTRIES = { HelmRegistry: new Map(), OCIRegistry: new Map() };
 
+/** Returns the files of the last complete apply, or those that an observing Release compares with its cluster. */
+export function getRenderedSource({ spec, status }: Release): ReleaseStatus["source"] {
+  if (!spec.observeOnly) return status?.source;
+  const { next, attemptedValuesRevision: valuesRevision } = status ?? {};
+  if (!next?.observed) return undefined;
+  const { digest, reads } = next.observed;
+  return { revision: next.revision, valuesRevision, images: next.images, digest, reads };
+}
+
 export function listGitInputs(release: Release): GitInput[] {
-  const { revision, digest, valuesRevision, reads } = release.status?.source ?? {};
+  const { revision, digest, valuesRevision, reads } = getRenderedSource(release) ?? {};
   const inputs: GitInput[] = [];
   if (release.spec.source.git) inputs.push({ use: release, field: "revision", revision, digest, paths: reads?.paths });
   const use = getValuesUse(release);
@@ -43,9 +53,9 @@ export function listGitInputs(release: Release): GitInput[] {
 }
 
 export function listManagers(release: Release, suppliesValues: boolean): { key: string; suppliesValues: boolean }[] {
-  const { metadata, status } = release;
+  const { metadata } = release;
   const generators = listGeneratorNames(release).map((name) => `${metadata.namespace}/${name}`);
-  const suppliers = [...generators, ...status!.source!.reads!.releases ?? []]
+  const suppliers = [...generators, ...getRenderedSource(release)!.reads!.releases ?? []]
     .map((key) => ({ key, suppliesValues: true }));
   // A set that has adopted the Release writes its spec, even while its former parent still owns it.
   const parent = metadata.annotations?.[SET_REVISION] ? undefined : getOwner(release);

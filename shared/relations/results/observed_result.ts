@@ -18,6 +18,7 @@ import {
 } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { getSourceObject } from "../../hub/source_use/mod.ts";
+import { carryRevisions } from "../../hub/unaffected/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { findLastAge, findNewestAge, listLoggedAttempts } from "../attempts.ts";
 import type { CommitScope } from "../scope.ts";
@@ -25,7 +26,8 @@ import { formatApplication, getChildId } from "../view.ts";
 import { describeLoss, hasChangeBetween } from "./carrier.ts";
 import { type CommitResult, EFFECTS, SUCCEEDED } from "./states.ts";
 
-export function readObservedResult(scope: CommitScope, release: Release): CommitResult {
+export function readObservedResult(scope: CommitScope, stored: Release): CommitResult {
+  const release = carryRevisions(scope.view, stored);
   const result = readRenderResult(scope, release);
   const deployer = readDeployer(release);
   if (deployer.type !== "Neither" || EFFECTS[result.state].status !== "Success" || wasDeployed(scope, release)) {

@@ -1,5 +1,9 @@
 /** The result of a commit in applications that another tool deploys. */
 import assert from "node:assert/strict";
+import { waitForRollout } from "../../../cli/wait/rollout.ts";
+import { addUnrecordedCommits, readSources } from "../../../cli/wait/sources.ts";
+import { type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { createKubeClient, failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { BROKEN, notes } from "../reporting/commit_cases.ts";
 import { content, converted, testObserved } from "./observed_children.ts";
 
@@ -32,6 +36,51 @@ testObserved("only the commit that breaks an observed application fails", {}, as
   assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*app.yaml/m);
   await shop.run(`wait root --revision ${good}`);
 });
+
+testObserved(
+  "no result needs the write of an observing Release that a commit does not affect",
+  {},
+  async (shop, fleet) => {
+    const { convoy, platform: { clock } } = fleet;
+    convoy.killProcess("manager");
+    convoy.maxUndeferredReleases = 0;
+    convoy.startProcess("manager");
+    await fleet.run(20);
+    const viewer = createKubeClient(convoy.viewer);
+    const read = () => viewer.get<Release>(RELEASES, { namespace: "default", name: "db.prod" });
+    const before = await read();
+    const commit = await fleet.commit({ ...notes("1"), ...content("web", "2") });
+    await fleet.run(7);
+    await shop.expectStatus(commit, RENDERED);
+    await shop.run(`wait root --revision ${commit} --timeout 2`);
+
+    // This user may read only the Release and its subresources.
+    const get: KubeClient["get"] = (resource, key, options) =>
+      key.name === "db.prod" ? viewer.get(resource, key, options) : Promise.reject(failure(403, "Forbidden", "denied"));
+    const limited = { get, raw: viewer.raw.bind(viewer) } as KubeClient;
+    const options = { clock, timeoutMs: 1_000, timeoutMessage: "db", revision: commit };
+    await Promise.all([
+      assert.rejects(waitForRollout(limited, before, options), /not applied: ObserveOnly/),
+      fleet.run(2),
+    ]);
+    const { signal } = new AbortController();
+    const carried = await addUnrecordedCommits(limited, before, await readSources(limited, before), { signal });
+    assert.ok(carried.status!.next!.revision.endsWith(commit));
+    assert.equal((await read()).metadata.resourceVersion, before.metadata.resourceVersion);
+    // An application that awaits the other tool records each commit at once.
+    const later = await fleet.commit(notes("2"));
+    const compared = new RegExp(`Compared with: .*${later.slice(0, 7)}`);
+    await fleet.run(6);
+    assert.match(await shop.run("status web"), compared);
+    await fleet.run(30);
+    assert.match(await shop.run("status db"), compared);
+
+    for (const fault of [{ "db/app.yaml": BROKEN }, converted("web", { error: "has no path" })]) {
+      const broken = await fleet.commit(fault);
+      assert.match(await fleet.output(`wait root --revision ${broken} --timeout 12`), /^error: .*could not render/m);
+    }
+  },
+);
 
 testObserved("a failed conversion is the result of its own commit, and an old fault keeps none pending", {
   ...converted("plugin", { error: "uses a plugin" }),

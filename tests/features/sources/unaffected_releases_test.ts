@@ -13,12 +13,14 @@ import {
 import { createKubeClient, failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { patch } from "../../harness/platform/patch.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { deploy } from "../following/observed_children.ts";
 
 const namespace = "default";
 const IDLE = Array.from({ length: 10 }, (_, i) => `idle-${i}`);
 const app = (name: string, version = "1", object = name) => ({ [`apps/${name}/map.yaml`]: versioned(object, version) });
 const after = (...names: string[]) => ({ dependsOn: names.map((name) => ({ name })) });
 const FILES = Object.assign({}, ...[...IDLE, "web", "db", "step", "follow"].map((name) => app(name)));
+const ORIGIN = { tool: "ArgoCD", kind: "Application", namespace: "argocd", name: "observed", file: "argo.yaml" };
 const CHART = {
   "chart/Chart.yaml": "{apiVersion: v2, name: chart, version: 1.0.0}",
   "chart/templates/map.yaml": versioned("{{ .Release.Name }}", "{{ .Values.version }}"),
@@ -62,8 +64,10 @@ testFleet("twenty commits in a minute write and reconcile an unaffected Release 
   ...FILES,
   ...child("idle-0"),
   ...child("idle-1", after("web")),
+  ...child("observed", { ...inGit("apps/db"), observeOnly: true, convertedFrom: ORIGIN }),
 }, async (fleet) => {
   const { platform: { clock, receiver }, convoy } = fleet;
+  await deploy(fleet, "db", "1");
   await addParent(fleet);
   await fleet.applyRelease("web", "c1", { ...inGit("apps/web"), ...after("idle-0", "idle-2") });
   for (const [i, name] of [...IDLE.entries()].slice(2)) {
@@ -80,7 +84,11 @@ testFleet("twenty commits in a minute write and reconcile an unaffected Release 
   await convoy.watchStorage(({ key, value }) => {
     if (!/\/(releases|releaseinventories)\//.test(key)) return;
     const { metadata, status } = JSON.parse(value);
-    writes.push({ name: metadata.name, at: clock.monotonic(), revision: status?.source?.revision ?? "" });
+    writes.push({
+      name: metadata.name,
+      at: clock.monotonic(),
+      revision: (status?.source ?? status?.next)?.revision ?? "",
+    });
   });
   const reconciles: string[] = [];
   using _ = patch(
