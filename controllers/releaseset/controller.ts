@@ -19,6 +19,7 @@ import { arePathsUnchanged } from "../../shared/hub/unaffected/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import { CheckRunner } from "./checks/mod.ts";
+import { IdleSets } from "./idle/idle_sets.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { owningSetKey, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
@@ -56,7 +57,10 @@ async function run(ctx: RoleContext): Promise<void> {
   const previews = new PreviewRenderer(ctx);
   // The key of a preview is that of its set, followed by one more segment.
   previews.onResult = (key) => queue?.addAfter(key.slice(0, key.lastIndexOf("/")), PREVIEW_DELAY_MS);
-  const reconciler = new ReleaseSetReconciler({ ...ctx, ...informers, writeCache, checks, previewRenderer: previews });
+  const idle = new IdleSets(ctx.clock);
+  const reconciler = new ReleaseSetReconciler(
+    idle.track({ ...ctx, ...informers, writeCache, checks, previewRenderer: previews }),
+  );
   const unfollow = writeCache.follow(informers.sets);
   try {
     await runRoleController(ctx, {
@@ -64,7 +68,7 @@ async function run(ctx: RoleContext): Promise<void> {
       informer: informers.sets,
       syncAnnotation: SYNC_REQUESTED_AT,
       waitForInformers: listInformers(informers),
-      reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
+      reconcile: (key, { signal }) => idle.run(key, () => reconciler.reconcile(key, signal)),
       addHandlers(enqueue): (() => void)[] {
         queue = enqueue;
         // No event reports a deleted set whose last Release was deleted just before a restart.
@@ -76,6 +80,7 @@ async function run(ctx: RoleContext): Promise<void> {
           exportConditions(ctx.metrics, informers.sets),
           pruneDownloads(ctx),
           ...addEventHandlers(informers, reconciler, enqueue),
+          idle.start(enqueue),
         ];
       },
     });

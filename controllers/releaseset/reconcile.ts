@@ -7,6 +7,8 @@ import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
 import { decide, type Decision } from "./decide.ts";
 import type { SetDeps } from "./deps.ts";
 import { execute } from "./execute.ts";
+import { findIdleDeadline } from "./idle/idle_deadline.ts";
+import { IDLE_MS, type Outcome } from "./idle/idle_sets.ts";
 import { listAbandonedSnapshots, listSnapshots } from "./indexes.ts";
 import { load, type Pass, SetCaches } from "./load.ts";
 import { StepCycles } from "./observe/step_cycles.ts";
@@ -18,12 +20,8 @@ import { hasUnlistedImage } from "./sources/images.ts";
 import { deleteAbandonedReferences } from "./sources/reference_store.ts";
 import { waitingStatus } from "./status.ts";
 
-/**
- * Requeue delays with and without running updates. Release status changes trigger no reconcile, so the controller
- * polls its cache. Together with the delay of a Release's own status, each must stay below 10 s.
- */
+/** The requeue delay while updates run. Release status changes trigger no reconcile, so the controller polls its cache. */
 const BUSY_MS = 1_000;
-const IDLE_MS = 7_000;
 /** Many busy sets poll less often, because their polls would slow down the rollouts that they wait for. */
 const MS_PER_BUSY_SET = 20;
 
@@ -40,7 +38,7 @@ export class ReleaseSetReconciler {
     this.#cycles = new StepCycles(deps, this.#order);
   }
 
-  async reconcile(key: string, signal: AbortSignal): Promise<Action> {
+  async reconcile(key: string, signal: AbortSignal): Promise<Outcome> {
     const { deps } = this;
     this.#busy.delete(key);
     const cached = deps.sets.get(key);
@@ -68,7 +66,9 @@ export class ReleaseSetReconciler {
     // The status is written first, so that a stale set causes a conflict before any Release changes.
     const written = await report(deps, pass, newest, decision);
     const hasUpdated = await execute(deps, pass, decision, written);
-    return this.#requeue(pass, decision, hasUpdated || written.stored.status!.clusters!.progressing > 0);
+    const action = this.#requeue(pass, decision, hasUpdated || written.stored.status!.clusters!.progressing > 0);
+    const idleUntil = this.#busy.has(key) ? undefined : findIdleDeadline(deps, pass, inputs, decision);
+    return idleUntil === undefined ? action : { ...action, idleUntil };
   }
 
   /** Whether an event of a Release reports the set's own update. The set is then busy, so it polls soon. */

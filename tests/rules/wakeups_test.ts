@@ -1,6 +1,7 @@
-/** Counts the reconciles that each kind of write causes in the Release controller and in the drift and health loops. */
+/** Counts the reconciles that each kind of write causes in the Release controller, in the drift and health loops, and of a ReleaseSet. */
 import assert from "node:assert/strict";
 import {
+  CONFIG_MAPS,
   GIT_REPOSITORIES,
   type Release,
   RELEASE_INVENTORIES,
@@ -11,6 +12,7 @@ import { hasRolledOut, readReleaseState } from "../../shared/api/state/mod.ts";
 import type { JsonValue } from "../../shared/base/json/mod.ts";
 import type { Resource } from "../../shared/kube/client/mod.ts";
 import { inGit, type SimulatedFleet, startFleet, versioned } from "../harness/simulated_fleet.ts";
+import { SimulatedSet, step } from "../harness/simulated_set.ts";
 
 const WEB = { namespace: "default", name: "web" };
 /** Longer than every debounce of the loops. All writes together take less than their shortest period. */
@@ -59,9 +61,12 @@ const WRITES: [name: string, write: Write, expected: Counts][] = [
   ["an entry's health", setEntry("state", "Degraded"), { release: 1 }],
 ];
 
-async function countReconciles({ convoy }: SimulatedFleet): Promise<number[]> {
+async function countReconciles(
+  { convoy }: Pick<SimulatedFleet, "convoy">,
+  loops: readonly string[] = LOOPS,
+): Promise<number[]> {
   const texts = await Promise.all(convoy.processes.values().map(({ metrics }) => metrics.text()));
-  return LOOPS.map((loop) =>
+  return loops.map((loop) =>
     texts.join("\n").matchAll(new RegExp(`^convoy_reconcile_total\\{loop="${loop}"\\S+ (\\d+)`, "gm"))
       .reduce((sum, [, count]) => sum + Number(count), 0)
   );
@@ -89,4 +94,39 @@ Deno.test("a write wakes only the loops that act on it, and a status write wakes
     counted[name] = Object.fromEntries(added.filter(([, count]) => count !== 0));
   }
   assert.deepEqual(counted, Object.fromEntries(WRITES.map(([name, , expected]) => [name, expected])));
+});
+
+Deno.test("an idle ReleaseSet reconciles only after a change of what it reads, or at a deadline", async () => {
+  await using system = await SimulatedSet.start({ steps: [step("staging"), step("prod")] });
+  const expectIdle = async (state: string): Promise<void> => {
+    await system.advance(40);
+    const before = await countReconciles(system, ["releaseset"]);
+    await system.advance(20);
+    assert.deepEqual(await countReconciles(system, ["releaseset"]), before, state);
+  };
+  await system.run("wait releaseset/web");
+  await expectIdle("finished");
+
+  await system.platform.clusters["prod"]!.client.delete(CONFIG_MAPS, { namespace: "apps", name: "web" });
+  await system.advance(10);
+  assert.equal((await system.read()).status!.clusters!.failed, 1);
+  await system.run("sync web-prod --no-fetch --wait");
+
+  await system.applySet({ steps: [step("staging"), step("prod", { approval: "Required" })] });
+  await system.push("2");
+  await system.run("sync releaseset/web");
+  await expectIdle("waiting for an approval");
+  await system.run("pause releaseset/web");
+  await expectIdle("paused");
+  await system.run("unpause releaseset/web");
+
+  // No object changes when a window closes.
+  const opens = new Date(system.platform.clock.now());
+  const windows = [{ schedule: `${opens.getUTCMinutes()} * * * *`, duration: "3m" }];
+  await system.applySet({ steps: [step("staging"), step("prod", { approval: "Required", windows })] });
+  await expectIdle("in a window");
+  const [before = 0] = await countReconciles(system, ["releaseset"]);
+  await system.advance(120);
+  assert.ok((await countReconciles(system, ["releaseset"]))[0]! > before);
+  assert.equal(await system.readVersions(), "2 1");
 });

@@ -31,6 +31,8 @@ const MAX_TEXT_BYTES = 2 ** 18;
 
 /** Serves the planner, which cannot wait: it asks with `list`, and asks again after `loadRequested`. */
 export class InputDifferences {
+  /** Whether the last reconcile needed a comparison that failed. */
+  hasUnknown = false;
   #earlier = new Map<string, Differences>();
   #used = new Map<string, Differences>();
   readonly #requested = new Map<string, [Side, Side]>();
@@ -58,6 +60,7 @@ export class InputDifferences {
   /** Ends a reconcile. What could not be compared is tried again in the next one. */
   deleteUnused(): void {
     this.#earlier = new Map(this.#used.entries().filter(([, found]) => found !== "Unknown"));
+    this.hasUnknown = this.#earlier.size < this.#used.size;
     this.#used = new Map();
   }
 

@@ -6,6 +6,7 @@ import { benchDistant } from "./compare/distant.ts";
 import { benchFetch } from "./compare/large_repository.ts";
 import { benchCharts, benchFlux } from "./compare/rollouts.ts";
 import { benchSmallCommits, type SmallCommitOptions } from "./compare/small_commits.ts";
+import { benchIdle } from "./idle.ts";
 import { benchFleetPlan, benchSmallPlan } from "./plans.ts";
 import { benchRealFleet } from "./real_fleet.ts";
 import { type Measurements, rollOut } from "./scenario.ts";
@@ -25,6 +26,7 @@ export const PARTS: Record<string, PartDefinition> = {
   commits: { releases: 500, run: benchCommits },
   helm: { releases: 500, run: benchHelm },
   sets: { releases: 500, run: benchSets, isHeavy: true },
+  idle: { releases: 500, run: benchIdle, isHeavy: true },
   plan: { releases: 500, run: benchSmallPlan },
   "fleet-plan": { releases: 1_000, run: benchFleetPlan },
   real: { releases: 1_000, run: (options) => benchTargets(options, "real", options.releases) },

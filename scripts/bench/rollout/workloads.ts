@@ -4,7 +4,7 @@ import { freePort } from "../../../tests/support/base/ports.ts";
 import { readUsage, type Samples } from "../convoy_process.ts";
 import { startProfile } from "../cpu_profile.ts";
 import type { AppKind } from "./app_kinds.ts";
-import { countApiRequests, hasCondition, startHub } from "./hub.ts";
+import { countApiRequests, hasCondition, type Hub, startHub } from "./hub.ts";
 import type { Change, WatchedTarget } from "./kustomizations.ts";
 import { createObjects, releaseName } from "./scenario.ts";
 
@@ -32,7 +32,7 @@ export async function withConvoy<T>(
   target: WatchedTarget,
   kind: AppKind,
   options: { releases: number; profile?: string; command?: string[] },
-  task: (run: RunWorkload) => Promise<T>,
+  task: (run: RunWorkload, hub: Hub, inspector: string | undefined) => Promise<T>,
 ): Promise<T> {
   const inspector = options.profile && `127.0.0.1:${await freePort()}`;
   await using hub = await startHub(inspector, [], options.command);
@@ -43,7 +43,7 @@ export async function withConvoy<T>(
     createObjects(convoy.client, repository.url, clusters, options.releases, kind.releaseSpec, kind.inSets);
   const readCpu = async () => ({ convoy: (await readUsage(convoy.pid)).cpu, target: await target.cpu() });
 
-  return await task(async (change, profileFile) => {
+  const run: RunWorkload = async (change, profileFile) => {
     const commit = await repository.commit(kind.changedFiles(change));
     const names = new Set(change.apps.map((app) => releaseName(app, clusters[0]![0])));
     const before = await convoy.metrics();
@@ -77,7 +77,8 @@ export async function withConvoy<T>(
       targetRequests: subtract(countTargetRequests(after), countTargetRequests(before)),
       apiRequests: subtract(countApiRequests(after), countApiRequests(before)),
     };
-  });
+  };
+  return await task(run, hub, inspector);
 }
 
 function countTargetRequests(metrics: Samples): Map<string, number> {

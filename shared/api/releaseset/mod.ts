@@ -3,4 +3,4 @@ export { type ClusterSelection, selectsCluster } from "./clusters.ts";
 export * from "./content.ts";
 export { hasSetExpression } from "../schema/expression_schema.ts";
 export { checkExpressions, Expander, ExpressionError } from "./expressions.ts";
-export { listWindows, nextOpening, nextValidOpening, validateWindow } from "./windows.ts";
+export { listWindows, nextOpening, nextValidOpening, nextWindowChange, validateWindow } from "./windows.ts";

@@ -53,3 +53,13 @@ export function nextValidOpening(windows: readonly Window[], now: number): numbe
   const valid = windows.filter((window) => !validateWindow(window));
   return windows.length > 0 && valid.length === 0 ? undefined : nextOpening(valid, now);
 }
+
+/** Returns when one of the valid windows next opens or closes, in ms since the epoch, or Infinity. */
+export function nextWindowChange(windows: readonly Window[], now: number): number {
+  const times = windows.filter((window) => !validateWindow(window)).map((window) => {
+    const length = durationMs(window.duration);
+    const opens = parseSchedule(window).nextRun(new Date(now - length))?.getTime() ?? Infinity;
+    return opens > now ? opens : opens + length;
+  });
+  return Math.min(...times);
+}

@@ -16,6 +16,7 @@ import {
 } from "./contract.ts";
 import { collectionPath, formatQuery, listQuery, objectPath, watchQuery } from "./paths.ts";
 import { RateLimiter } from "./rate_limit.ts";
+import { announceRequest } from "./request_listener.ts";
 import { discardBody, parseErrorResponse, readErrorBody, readJsonResponse } from "./http/response.ts";
 import { type ListSize, ResponseLimiter, ResponseLimitError, type ResponseLimits } from "./http/response_limits.ts";
 import type { KubeList, KubeObject, ObjectKey, Resource } from "./types.ts";
@@ -291,6 +292,7 @@ function createSender(transport: Transport, options: KubeClientOptions) {
     stream = false,
   ): Promise<T> {
     const headers = { accept: "application/json", "user-agent": options.userAgent ?? "convoy", ...request.headers };
+    announceRequest();
     const verb = stream ? "WATCH" : request.method;
     for (let attempt = 0;; attempt++) {
       await limiter?.acquire(request.signal);

@@ -37,6 +37,7 @@ export { InformerCache } from "./informer/informer_cache.ts";
 export { createInformerFactory, type InformerFactoryOptions } from "./informer/informer_factory.ts";
 export { ServerChangedError } from "./informer/reflector.ts";
 export { deepFreeze, dropManagedFields } from "./informer/store.ts";
+export { listenForRequests } from "./request_listener.ts";
 export { RateLimiter } from "./rate_limit.ts";
 export type { ClusterEntry } from "./kubeconfig/exec_plugin.ts";
 export { inClusterTransport, kubeconfigFileTransport, kubeconfigTransport } from "./kubeconfig/connect.ts";

@@ -32,6 +32,7 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
     `${status.step} ${soak.startedAt} ${steadySince}`,
     soak.seconds * 1000,
     isPaused,
+    durationMs,
   );
   const isOver = soakedMs >= durationMs;
   const interval = Math.min(CHECKPOINT_MS, durationMs / 10);

@@ -5,6 +5,7 @@ interface Entry {
   /** The time of the last reading, from `Clock.monotonic()`. */
   at: number;
   isPaused: boolean;
+  durationMs: number;
 }
 
 /** The soak periods of one set. Losing it loses only the time since the last checkpoint in the status. */
@@ -21,11 +22,16 @@ export class SoakTimer {
     return this;
   }
 
+  /** Whether this pass has read a period that is not over. */
+  get isRunning(): boolean {
+    return this.#current.values().some(({ ms, durationMs }) => ms < durationMs);
+  }
+
   /** Returns how long the period has lasted, in ms. With `isPaused`, the time until the next reading does not count. */
-  read(period: string, checkpointMs: number, isPaused = false): number {
+  read(period: string, checkpointMs: number, isPaused = false, durationMs = Infinity): number {
     const last = this.#previous.get(period);
     const ms = Math.max(checkpointMs, last ? last.ms + (last.isPaused ? 0 : this.#now - last.at) : 0);
-    this.#current.set(period, { ms, at: this.#now, isPaused });
+    this.#current.set(period, { ms, at: this.#now, isPaused, durationMs });
     return ms;
   }
 }

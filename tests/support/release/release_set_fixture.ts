@@ -147,7 +147,8 @@ export class ReleaseSetFixture {
 
   /** Reconciles once without refreshing the caches. */
   async reconcile(): Promise<Action> {
-    return await this.#reconciler.reconcile(KEY, new AbortController().signal);
+    const { idleUntil: _, ...action } = await this.#reconciler.reconcile(KEY, new AbortController().signal);
+    return action;
   }
 
   /** Refreshes the caches, reconciles and advances the clock by one second, `n` times. */

@@ -1,0 +1,48 @@
+/** Covers the inputs of a reconcile that are in no informer cache: the clock, artifacts and the set's own caches. @module */
+import { clusterKey, durationMs } from "../../../shared/api/mod.ts";
+import { nextWindowChange } from "../../../shared/api/releaseset/mod.ts";
+import { readReachability } from "../../../shared/releaseset/members/member_state.ts";
+import type { Decision } from "../decide.ts";
+import type { SetDeps } from "../deps.ts";
+import { listMembers } from "../indexes.ts";
+import type { Pass } from "../load.ts";
+import type { CurrentInputs } from "../revisions/current_inputs.ts";
+
+/**
+ * Returns the next time at which the clock can change the decision of a set that is not busy, in ms since the epoch. It is
+ * undefined if the set must keep polling. Every use of the time in the planner needs an entry here, or a `requeueAt`.
+ */
+export function findIdleDeadline(
+  deps: SetDeps,
+  pass: Pass,
+  inputs: CurrentInputs | undefined,
+  decision: Decision,
+): number | undefined {
+  if (!inputs || needsPolling(pass, inputs, decision)) return undefined;
+  const { set, set: { spec: { pins = [], strategy } }, selected, now } = pass;
+  const releases = listMembers(deps.releases, set);
+  const clusters = [...selected, ...releases.flatMap((release) => deps.clusters.get(clusterKey(release)) ?? [])];
+  const expiring = [...pins, ...releases.map(({ spec }) => spec.pin), ...clusters.map(({ spec }) => spec.freeze)];
+  const windows = [strategy, ...strategy.steps ?? []].flatMap(({ windows = [] }) => windows);
+  const times = [
+    ...expiring.map((request) => Date.parse(request?.expiresAt ?? "")),
+    ...clusters.map((one) => (readReachability(one).unreachableSince ?? NaN) + durationMs(strategy.unreachableTimeout)),
+    nextWindowChange(windows, now),
+  ];
+  const requested = Math.min(decision.plan.requeueAt ?? Infinity, decision.fleet.removal.requeueAt ?? Infinity);
+  return times.reduce((first, time) => time > now && time < first ? time : first, requested);
+}
+
+function needsPolling({ cache }: Pass, { references, sources }: CurrentInputs, { addedSince }: Decision): boolean {
+  const { writer, soakTimer, differences, inputs: { sourceCache } } = cache;
+  // The timers of soak periods and of `deletionDelay` advance with each reconcile.
+  return soakTimer.isRunning || addedSince !== undefined ||
+    // Recent and rejected writes expire.
+    writer.written.size > 0 || writer.rejected.size > 0 ||
+    // ConfigMaps, Secrets and their stored copies are read again when their caches expire.
+    Boolean(references?.size) || sourceCache.references.listNames().length > 0 ||
+    // The next reconcile continues with these pins.
+    sourceCache.inPlace !== undefined ||
+    // An artifact can become readable without a change of its source.
+    differences.hasUnknown || sources.pins.values().some((pin) => "message" in pin);
+}

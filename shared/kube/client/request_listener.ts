@@ -1,0 +1,13 @@
+/** Tells a task whether its result depends on an API server. @module */
+import { AsyncLocalStorage } from "node:async_hooks";
+
+const listeners = new AsyncLocalStorage<() => void>();
+
+/** Runs `task`, and calls `listener` before each request that it, or anything that it starts, sends with any client. */
+export function listenForRequests<T>(listener: () => void, task: () => T): T {
+  return listeners.run(listener, task);
+}
+
+export function announceRequest(): void {
+  listeners.getStore()?.();
+}
