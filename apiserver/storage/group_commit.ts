@@ -25,9 +25,18 @@ export class WriteRejected extends Error {
   }
 }
 
+/** While immediates are pending, Deno reads its sockets only once in 61 turns of the event loop. Empty turns take microseconds. */
+const TURNS_PER_READ = 64;
+const MAX_UNREAD_MS = 50;
+
+function afterTurns(count: number, callback: () => void): void {
+  setImmediate(count > 1 ? () => afterTurns(count - 1, callback) : callback);
+}
+
 export class GroupCommit {
   #pending: PendingWrite[] = [];
   #scheduled = false;
+  #socketsReadAt = performance.now();
   #idle: (() => void)[] = [];
 
   /** @param maxBatchSize Limits the writes per transaction so that readers are not blocked for long. */
@@ -49,8 +58,10 @@ export class GroupCommit {
   #schedule(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    // setImmediate runs after pending I/O, so requests that have already arrived join the same transaction.
-    setImmediate(() => {
+    // Roles in this process answer each commit with further writes. That chain must not keep sockets from being read.
+    const isReadDue = performance.now() - this.#socketsReadAt > MAX_UNREAD_MS;
+    afterTurns(isReadDue ? TURNS_PER_READ : 1, () => {
+      if (isReadDue) this.#socketsReadAt = performance.now();
       this.#flush(this.#pending.splice(0, this.maxBatchSize));
       this.#scheduled = false;
       if (this.#pending.length > 0) this.#schedule();

@@ -55,6 +55,27 @@ Deno.test("GroupCommit fails every write of a failed transaction, but no later w
   assert.deepEqual(broken.map((r) => r.status), ["rejected", "rejected"]);
 });
 
+Deno.test("GroupCommit lets sockets be read during a chain of slow writes", async () => {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  using client = await Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port });
+  using server = await listener.accept();
+  const { group } = createRecordingGroup();
+  const now = performance.now.bind(performance);
+  let writes = 0;
+  performance.now = () => now() + writes * 100;
+  try {
+    for (let i = 0; i < 5; i++) {
+      let isRead = false;
+      server.read(new Uint8Array(1)).then(() => isRead = true);
+      await client.write(new Uint8Array(1));
+      while (!isRead) await group.add(() => writes++);
+    }
+  } finally {
+    Reflect.deleteProperty(performance, "now");
+  }
+  assert.ok(writes < 50, `five reads took ${writes} writes`);
+});
+
 Deno.test("SqliteStorage rejects writes on a full disk, keeps acknowledged writes and recovers", async () => {
   const folder = await Deno.makeTempDir();
   const file = `${folder}/store.db`;
