@@ -2,7 +2,7 @@
 import type { Commit, GitRepositorySpec, Secret } from "../../../shared/api/mod.ts";
 import { type ArtifactLimits, type ArtifactStore, defaultLimits } from "../../../shared/render/artifact/mod.ts";
 import { type Address, parseAddress } from "./address.ts";
-import { asFailure, type FailureReason, printable, SourceFailure } from "../common/mod.ts";
+import { asFailure, type FailureReason, type FetchedArtifact, printable, SourceFailure } from "../common/mod.ts";
 import type { CloneCache, StoredCommit } from "./clone_cache.ts";
 import { type History, readHistory } from "./history.ts";
 import { readCommit } from "./read_commit.ts";
@@ -41,6 +41,8 @@ export interface FetchContext extends Pick<RemoteOptions, "authorize"> {
   /** Whether a new commit is likely, as after a webhook. A branch is then fetched without listing the refs first. */
   expectsChange?: boolean;
   memory?: PollMemory;
+  /** An artifact that was fetched with the same spec. A change reads only the files that differ from it. */
+  deployed?: FetchedArtifact | undefined;
 }
 
 /** What the polls of one source and spec learn for the next ones. */

@@ -12,7 +12,8 @@ export {
   type PreviousFetch,
   type Secrets,
 } from "./fetch_source.ts";
-export { type Change, fetchChange, type FetchedChange, newAddressFailure } from "./change/fetch_change.ts";
+export { type Change, fetchChange, type FetchedChange } from "./change/fetch_change.ts";
+export { newAddressFailure } from "./change/new_address.ts";
 export type { SubmoduleCheck } from "./read_files.ts";
 export { GitHubApps } from "../../common/git_host/mod.ts";
 export { formatRevision, parseRevision } from "./remote_refs.ts";

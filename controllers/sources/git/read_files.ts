@@ -66,7 +66,7 @@ export async function readCommitChanges(
   if (listSkipped([...removed, ...written], options).size > 0) return undefined;
   const isIncluded = ({ mode, path }: TreeEntry): boolean => isFile({ mode, path }, options);
   const needed = written.filter(isIncluded);
-  if (usesPartialClone(options) && needed.length > 0) await remote.fetchFiles(needed.map(({ oid }) => oid));
+  if (remote.isPartial && needed.length > 0) await remote.fetchFiles(needed.map(({ oid }) => oid));
   return {
     removed: removed.filter(isIncluded).map(({ path }) => path),
     written: readContent(remote, needed, "", options),
@@ -106,7 +106,7 @@ async function* readCommit(
   const recurse = options.spec.recurseSubmodules === true;
   let entries = await listTree(commit, remote.git);
   const isIncluded = ({ mode, path }: { mode: string; path: string }) => isFile({ mode, path: prefix + path }, options);
-  if (usesPartialClone(options)) {
+  if (remote.isPartial) {
     const needed = entries.filter((e) => isIncluded(e) || (recurse && e.path === GITMODULES && e.mode !== SUBMODULE));
     await remote.fetchFiles(needed.map((e) => e.oid));
     // List the tree again, because file sizes are available only after the blobs are fetched.

@@ -74,7 +74,7 @@ export class RemoteRepository {
   readonly #initialized = new Set<string>();
   #bytes = 0;
   #proxy: PolicyProxy | undefined;
-  #lastFetch: { commits: FetchedCommit[]; depth: number } | undefined;
+  #lastFetch: { commits: FetchedCommit[]; depth: number; isPartial: boolean } | undefined;
 
   private constructor(private readonly folder: string, private readonly options: RemoteOptions) {
     const { address, limits, signal } = options;
@@ -137,6 +137,16 @@ export class RemoteRepository {
   /** The size of the repository's objects after the last fetch. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Whether the last fetch omitted the content of files, which {@link fetchFiles} must download before it is read. */
+  get isPartial(): boolean {
+    return this.#lastFetch?.isPartial ?? false;
+  }
+
+  /** Whether the fetched history includes a commit. */
+  async hasCommit(commit: string): Promise<boolean> {
+    return (await this.#resolveObjectIds([`${commit}^{commit}`]))[0] === commit;
   }
 
   /** Moves the repository of an earlier fetch here, so that the server omits the objects in it. */
@@ -230,7 +240,7 @@ export class RemoteRepository {
     if (omit) await this.#disableLazyFetch();
     const commits: FetchedCommit[] = [];
     for (const [i, resolved] of refs.entries()) commits.push(await this.#readFetched(resolved, `${TARGET}${i}`));
-    this.#lastFetch = { commits, depth };
+    this.#lastFetch = { commits, depth, isPartial: omit !== undefined };
     return commits;
   }
 

@@ -6,6 +6,7 @@ import {
   type HelmRegistry,
   type OCIRegistry,
 } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { type Clock, Semaphore, sleep } from "../../../shared/base/runtime/mod.ts";
 import { ArtifactPendingError, type ArtifactRef } from "../../../shared/render/artifact/mod.ts";
@@ -66,8 +67,10 @@ export class PlanFetcher {
 
   /** @param existing for an edited repository, the existing one whose submodules may be contacted */
   async fetchChange(repository: GitRepository, existing?: GitRepository): Promise<FetchedChange> {
+    const deployed = !existing && isReady(repository) ? repository.status?.artifact : undefined;
+    if (deployed) this.#retain(deployed);
     const download: GitDownload<FetchedChange> = (secrets, context, signal) =>
-      this.deps.fetchChange(repository.spec, secrets, this.change, context, signal);
+      this.deps.fetchChange(repository.spec, secrets, this.change, { ...context, deployed }, signal);
     const fetched = await this.#fetchGit("change", repository, existing, download);
     this.deps.retained.add(fetched.base.digest).add(fetched.merged.digest);
     return fetched;
@@ -186,6 +189,12 @@ export class PlanFetcher {
     const id = sha256(canonicalJson(key.map((part) => part ?? null)));
     return this.#results.getOrInsertComputed(id, () => run()) as Promise<T>;
   }
+}
+
+/** Whether the status describes a successful fetch with the current spec. */
+export function isReady(repository: GitRepository): boolean {
+  const ready = repository.status?.conditions?.find(({ type }) => type === "Ready");
+  return ready?.status === "True" && isCurrent(ready, repository);
 }
 
 /** Allows only the submodule URLs of a revision that is in use. That revision is fetched when the first one is checked. */

@@ -1,6 +1,5 @@
 /** Finds the GitRepositories that receive a merge, and fetches it for each with its own filters and credentials. @module */
 import { type Dependency, getNamedRef, type GitRepository, isSameRemote } from "../../../shared/api/mod.ts";
-import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import type { ChangedRepository } from "./contract.ts";
@@ -8,7 +7,7 @@ import { type FetchedArtifact, SourceFailure } from "../common/mod.ts";
 import { type FetchedChange, parseRevision } from "../git/mod.ts";
 import { getSourceId } from "./catalog.ts";
 import { getCloneUrl } from "./dependencies.ts";
-import type { PlanFetcher } from "./fetcher.ts";
+import { isReady, type PlanFetcher } from "./fetcher.ts";
 
 const OTHER_URL = "has another URL, and receives the merge only if that is the same repository or a mirror";
 
@@ -67,8 +66,7 @@ export class MergedRepositories {
     if (hasSameRef && keyOf(repository) === keyOf(planned)) return true;
     if (ref.commit || named?.startsWith("refs/tags/")) return false;
     if (hasSameRef || ref.semver) return hasSameRef;
-    const ready = status?.conditions?.find(({ type }) => type === "Ready");
-    const observed = ready?.status === "True" && isCurrent(ready, repository) ? status?.observedRef : undefined;
+    const observed = isReady(repository) ? status?.observedRef : undefined;
     return change.ref === (named ?? observed ?? (await this.fetcher.fetchRef(repository, existing ?? repository)).ref);
   }
 }

@@ -2,20 +2,40 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Change, fetchChange, type Secrets } from "../../../controllers/sources/git/mod.ts";
+import { type Change, fetchChange, type FetchContext, type Secrets } from "../../../controllers/sources/git/mod.ts";
 import type { GitRepositorySpec } from "../../../shared/api/mod.ts";
-import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { type BaseArtifact, DiskArtifactStore, type NewEntry } from "../../../shared/render/artifact/mod.ts";
 import { GitFixture } from "../../support/git/fixture.ts";
 import { readArtifact } from "../../support/sources/read_artifact.ts";
 import { startGitHttp } from "../../support/sources/git_http.ts";
 
-async function plan(git: GitFixture, change: Change, spec: Partial<GitRepositorySpec> = {}, secrets: Secrets = {}) {
-  const artifacts = new DiskArtifactStore(join(git.folder, "data"));
-  const ctx = { artifacts, workDir: join(git.folder, "data", "git"), allowFile: true };
+/** Lists the paths of the files that are read from Git. */
+class RecordingStore extends DiskArtifactStore {
+  readonly written: string[] = [];
+
+  override putEntries(entries: AsyncIterable<NewEntry>, base?: BaseArtifact): Promise<string> {
+    const { written } = this;
+    async function* record(): AsyncIterable<NewEntry> {
+      for await (const entry of entries) yield (written.push(entry.path), entry);
+    }
+    return super.putEntries(record(), base);
+  }
+}
+
+async function plan(
+  git: GitFixture,
+  change: Change,
+  spec: Partial<GitRepositorySpec> = {},
+  secrets: Secrets = {},
+  deployed?: FetchContext["deployed"],
+) {
+  const artifacts = new RecordingStore(join(git.folder, "data"));
+  const ctx = { artifacts, workDir: join(git.folder, "data", "git"), allowFile: true, deployed };
   const result = await fetchChange({ url: git.url, ...spec }, secrets, change, ctx, new AbortController().signal)
     .finally(() => assert.deepEqual(readdirSync(ctx.workDir), []));
   return {
     ...result,
+    written: artifacts.written,
     before: await readArtifact(artifacts, result.base),
     after: await readArtifact(artifacts, result.merged),
   };
@@ -88,6 +108,33 @@ for (const protocol of ["2", "0"] as const) {
     }
   });
 }
+
+Deno.test("only the files that differ from the deployed artifact are downloaded and read", async () => {
+  await using git = await GitFixture.create();
+  await git.commit({ a: lines("1", "1"), gone: "x", unread: "x".repeat(5 * 2 ** 20) });
+  const unread = (await git.git("rev-parse", "main:unread")).trim();
+  await pushTopic(git, { a: lines("2", "1") });
+  const first = await plan(git, { ref: "topic" });
+  assert.deepEqual(first.written, ["a", "gone", "unread", "a"]);
+  assert.deepEqual((await plan(git, { ref: "topic" }, {}, {}, first.base)).written, ["a"]);
+
+  await git.commit({ a: lines("1", "2"), b: "1" });
+  const change = { ref: "topic", files: [{ path: "c", content: btoa("1") }, { path: "gone" }] };
+  const { base, merged } = await plan(git, change);
+  const check = async (deployed: FetchContext["deployed"], url = git.url): Promise<string[]> => {
+    const result = await plan(git, change, { url }, {}, deployed);
+    assert.deepEqual([result.base, result.merged], [base, merged]);
+    return result.written;
+  };
+  // The artifact is lost, or its commit is no longer in the history.
+  await check({ ...first.base, digest: `sha256:${"0".repeat(64)}` });
+  await check({ ...first.base, revision: `main@sha1:${"1".repeat(40)}` });
+  const server = await startGitHttp(git.folder, { protocol: "0" });
+  await check(base, `${server.url}/repo.git`).finally(() => server.close());
+  // The server can no longer send this file.
+  await Deno.remove(join(git.bare, "objects", unread.slice(0, 2), unread.slice(2)));
+  assert.deepEqual(await check(first.base), ["a", "b", "a", "c"]);
+});
 
 Deno.test("an older common ancestor in the shallow history is not taken for the merge base", async () => {
   await using git = await GitFixture.create();
@@ -203,14 +250,18 @@ Deno.test("a submodule is fetched at a new commit, but not from a new URL", asyn
   await pushTopic(git, {});
   await git.commit({ b: "1" });
   const spec = { recurseSubmodules: true };
-  const { before, after } = await plan(git, { ref: "topic" }, spec);
+  const { base, before, after } = await plan(git, { ref: "topic" }, spec);
+  assert.deepEqual((await plan(git, { ref: "topic" }, spec, {}, base)).after, after);
   assert.deepEqual([before["lib/a"], after["lib/a"]], ["1", "2"]);
 
   const server = await startGitHttp(lib.folder);
   try {
     await git.submodules({ lib: { url: `${server.url}/repo.git`, commit } });
     await pushTopic(git, {});
-    await assert.rejects(plan(git, { ref: "topic" }, spec), /Submodule "lib": A plan does not contact http:/);
+    for (const deployed of [undefined, base]) {
+      const planning = plan(git, { ref: "topic" }, spec, {}, deployed);
+      await assert.rejects(planning, /Submodule "lib": A plan does not contact http:/);
+    }
     assert.deepEqual(server.requests, []);
   } finally {
     await server.close();

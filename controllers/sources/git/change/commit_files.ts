@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import type { Plan } from "../../../../shared/api/mod.ts";
 import { printable, SourceFailure } from "../../common/mod.ts";
 import type { GitOptions } from "../process.ts";
-import { listTree, SUBMODULE } from "../tree_reader.ts";
+import { SUBMODULE } from "../tree_reader.ts";
 import { COMMITTER, readGit } from "./local_git.ts";
 
 type ChangedFile = NonNullable<Plan["spec"]["files"]>[number];
@@ -11,7 +11,7 @@ type ChangedFile = NonNullable<Plan["spec"]["files"]>[number];
 /** Returns a child of `parent` that has the changed files. @throws SourceFailure */
 export async function commitFiles(parent: string, files: readonly ChangedFile[], git: GitOptions): Promise<string> {
   if (files.length === 0) return parent;
-  const modes = new Map((await listTree(parent, git)).map(({ path, mode }) => [path, mode]));
+  const modes = await readModes(parent, files.map(({ path }) => path).filter(isValidPath), git);
   const byPath = new Map(files.map((file) => [file.path, file]));
   const deletions: string[] = [];
   const writes: (string | Buffer)[] = [];
@@ -35,22 +35,37 @@ export async function commitFiles(parent: string, files: readonly ChangedFile[],
   return (await readGit(["fast-import", "--quiet"], git, { input })).text;
 }
 
+/** Looks up the paths and their directories, without listing the commit. A path that does not exist is "missing". */
+async function readModes(commit: string, paths: readonly string[], git: GitOptions): Promise<Map<string, string>> {
+  const names = [...new Set(paths.flatMap((path) => [...listFolders(path), path]))];
+  const input = names.map((name) => `ls ${commit} ${quotePath(name)}\n`).join("");
+  const lines = (await readGit(["fast-import", "--quiet"], git, { input })).text.split("\n");
+  return new Map(names.map((name, index) => [name, lines[index]!.split(" ")[0]!]));
+}
+
+function listFolders(path: string): string[] {
+  return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
+}
+
+function isValidPath(path: string): boolean {
+  return !path.includes("\0") && path.isWellFormed() &&
+    !path.split("/").some((part) => /^(\.{0,2}|\.git)$/i.test(part));
+}
+
 function findProblem(
   file: ChangedFile,
   byPath: ReadonlyMap<string, ChangedFile>,
   modes: ReadonlyMap<string, string>,
 ): string | undefined {
   const { path, content } = file;
-  const parts = path.split("/");
-  if (path.includes("\0") || !path.isWellFormed() || parts.some((part) => /^(\.{0,2}|\.git)$/i.test(part))) {
+  if (!isValidPath(path)) {
     return 'the path must be relative to the root of the repository, without ".", ".." or ".git"';
   }
   if (byPath.get(path) !== file) return "the path is listed twice; remove one entry";
   if (content !== undefined && Buffer.from(content, "base64").toString("base64") !== content) {
     return "the content must be in base64";
   }
-  for (let end = path.indexOf("/"); end >= 0; end = path.indexOf("/", end + 1)) {
-    const folder = path.slice(0, end);
+  for (const folder of listFolders(path)) {
     if (modes.get(folder) === SUBMODULE && !byPath.has(folder)) {
       return "the file is in a submodule; push the submodule and a commit that updates it";
     }

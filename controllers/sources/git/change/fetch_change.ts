@@ -1,16 +1,18 @@
 /** Stores the files of a GitRepository before and after a change as two artifacts. @module */
 import type { Commit, Plan } from "../../../../shared/api/mod.ts";
+import type { ArtifactStore } from "../../../../shared/render/artifact/mod.ts";
 import { isCommit } from "../../../../shared/render/pipeline/mod.ts";
 import { type FetchedArtifact, printable, SourceFailure } from "../../common/mod.ts";
-import { toApiHost } from "../../registry/mod.ts";
 import { type FetchContext, type FetchSpec, openRemote, type Secrets, verify } from "../fetch_source.ts";
-import { readCommitFiles, type SubmoduleCheck, usesPartialClone } from "../read_files.ts";
-import { formatRevision, isInvalidName, pickRef, type RefSpec, type ResolvedRef } from "../remote_refs.ts";
+import { usesPartialClone } from "../read_files.ts";
+import { isInvalidName, pickRef, type RefSpec, type ResolvedRef } from "../remote_refs.ts";
 import type { FetchedCommit, RemoteRepository } from "../repository.ts";
 import { readCommit } from "../read_commit.ts";
 import { commitFiles } from "./commit_files.ts";
 import { fetchMergeHistory, type History, merge } from "./merge.ts";
-import { connectionFailure, getHostLimit, UnplannedFetch } from "../../../common/remote/mod.ts";
+import { SideWriter } from "./side_writer.ts";
+
+const LARGE = { files: 1_000, bytes: 4 * 2 ** 20 };
 
 export type Change = Pick<Plan["spec"], "ref" | "files">;
 
@@ -37,38 +39,37 @@ export async function fetchChange(
   signal: AbortSignal,
 ): Promise<FetchedChange> {
   const { remote, options } = await openRemote(spec, secrets, ctx, signal);
-  const store = async (name: string, commit: string, checkSubmodule: SubmoduleCheck): Promise<FetchedArtifact> => ({
-    revision: formatRevision({ name, commit }),
-    digest: await ctx.artifacts.putEntries(readCommitFiles(remote, commit, { ...options, checkSubmodule })),
-  });
   try {
     const listing = await remote.listRefs([spec.ref ?? {}, ...listMeanings(change.ref)]);
     const followed = await remote.resolve(spec.ref ?? {}, listing);
     const isFixed = followed.ref === "" || followed.ref.startsWith("refs/tags/");
-    const omit = usesPartialClone(options) ? "content" : undefined;
+    const deployed = ctx.deployed && await ctx.artifacts.has(ctx.deployed.digest) ? ctx.deployed : undefined;
+    const omit = usesPartialClone(options) || (deployed && await isLarge(ctx.artifacts, deployed))
+      ? "content"
+      : undefined;
     const fetchHistory = isFixed ? fetchTips : fetchMergeHistory;
     const history = await fetchHistory(remote, [followed, pickHead(change.ref, listing)], omit);
     const { head } = history;
     const signatureProblem = await findSignatureProblem(remote, head, spec, secrets);
 
-    // Reading a partial clone may recreate the repository, so the base is read before any commit is added.
-    const submodules = new Set<string>();
-    const base = await store(followed.name, history.base.commit, (address) => {
-      submodules.add(address.url);
-      return ctx.checkSubmodule?.(address);
-    });
-    const changed = await commitFiles(head.commit, change.files ?? [], remote.git);
-    const commit = await merge(remote, history, changed, usesPartialClone(options));
+    const sides = new SideWriter(remote, ctx.artifacts, options, history.base);
+    const base = await sides.storeBase(deployed);
+    const storeMerge = async (): Promise<{ commit: string; merged: FetchedArtifact }> => {
+      const commit = await merge(remote, history, await commitFiles(head.commit, change.files ?? [], remote.git));
+      if (commit === history.base.commit) return { commit, merged: base };
+      return { commit, merged: await sides.storeMerged({ name: isFixed ? head.name : followed.name, commit }, base) };
+    };
+    const wasPartial = remote.isPartial;
+    // If the server does not send single files, the repository is fetched again, which loses the commits made here.
+    const { commit, merged } = await storeMerge()
+      .catch((error) => wasPartial && !remote.isPartial ? storeMerge() : Promise.reject(error));
     const result = {
       ref: followed.ref,
       headCommit: head.commit,
       head: (await readCommit(remote.git, head.commit))?.summary,
       base,
     };
-    if (commit === history.base.commit) return { ...result, merged: base, holds: [] };
-    const merged = await store(isFixed ? head.name : followed.name, commit, ({ url }) => {
-      if (!submodules.has(url)) throw newAddressFailure(url);
-    });
+    if (commit === history.base.commit) return { ...result, merged, holds: [] };
 
     const holds: string[] = [];
     if (isFixed) holds.push(`stays at ${followed.name || followed.commit} until its spec.ref selects the change`);
@@ -82,15 +83,10 @@ export async function fetchChange(
   }
 }
 
-/** A denial by the host limit is certain without a connection, so it takes precedence. */
-export function newAddressFailure(url: string): SourceFailure {
-  try {
-    getHostLimit()?.checkUrl(url.replace(/(?<=^oci:\/\/)[^/]+/, toApiHost));
-  } catch (error) {
-    return connectionFailure(error, printable(url));
-  }
-  const message = `A plan does not contact ${printable(url)}, because the address is not in use yet`;
-  return new UnplannedFetch("HostNotAllowed", message);
+/** Whether it is worth a further request to download only the changed files. */
+async function isLarge(artifacts: ArtifactStore, artifact: FetchedArtifact): Promise<boolean> {
+  const files = await artifacts.files({ ...artifact, lastUpdateTime: "" }, "");
+  return files.length > LARGE.files || files.reduce((sum, { size = 0 }) => sum + size, 0) > LARGE.bytes;
 }
 
 /** Fetches both commits without history. The base counts as an ancestor, so the merge is a fast-forward. */

@@ -95,11 +95,10 @@ export async function merge(
   remote: RemoteRepository,
   { base, ancestors }: History,
   change: string,
-  isPartial: boolean,
 ): Promise<string> {
   if (ancestors.includes(base.commit)) return change;
   if (ancestors.includes(change)) return base.commit;
-  if (isPartial) await fetchChangedFiles(remote, ancestors, [base.commit, change]);
+  if (remote.isPartial) await fetchChangedFiles(remote, ancestors, [base.commit, change]);
   const args = ["merge-tree", "--write-tree", "-z", "--name-only", "--no-messages", base.commit, change];
   const { code, text } = await readGit(args, remote.git, { codes: [0, 1] });
   const [tree, ...conflicts] = text.split("\0").filter(Boolean);
