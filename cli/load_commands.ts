@@ -60,11 +60,17 @@ const MODULES = [
 
 export type CommandName = typeof MODULES[number]["names"][number];
 
+/** Returns the path that the table imports for a command, for the build. */
+export function findCommandModule(command: CommandName): string {
+  const { load } = MODULES.find(({ names }) => names.some((name) => name === command))!;
+  return /import\("(.+?)"\)/.exec(String(load))![1]!;
+}
+
 /** Loads the module of the command that `args` starts with, or every module if it starts with anything else. */
 export async function loadCommands(args: readonly string[] = []): Promise<AddCommands> {
   // Every program has the version command, which needs no further module.
   if (args[0] === "version" || args[0] === "--version") return () => {};
-  const { systemClock } = await import("../shared/base/runtime/mod.ts");
+  const { systemClock } = await import("./common/clock.ts");
   const named = MODULES.find(({ names }) => names.some((name) => name === args[0]));
   const commands: AddCommands<CommandIo>[] = [];
   for (const { load } of named ? [named] : MODULES) commands.push(await load());
@@ -82,7 +88,7 @@ export async function loadCommands(args: readonly string[] = []): Promise<AddCom
 async function resolveHead(command: Command): Promise<void> {
   const { revision = "" } = command.opts<{ revision?: string }>();
   if (!/^(HEAD|@)([~^]\d*)*$/.test(revision)) return;
-  const { resolveLocalCommit } = await import("./explain/commits.ts");
+  const { resolveLocalCommit } = await import("./explain/local_commit.ts");
   command.setOptionValue("revision", await resolveLocalCommit(revision));
 }
 
@@ -96,5 +102,5 @@ function withPrinters(add: (program: Command, print: Print, printError: Print) =
 }
 
 export async function loadClock({ clock }: CallerIo): Promise<Clock> {
-  return clock ?? (await import("../shared/base/runtime/mod.ts")).systemClock;
+  return clock ?? (await import("./common/clock.ts")).systemClock;
 }

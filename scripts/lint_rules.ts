@@ -4,7 +4,7 @@ import { relative } from "node:path";
 const ROOT = `${import.meta.dirname}/..`;
 /** Tests, the commands that run servers, and the module that selects the default clock. */
 const MAY_USE_GLOBAL_TIME =
-  /_test\.ts$|^cli\/(demo\/|run\/|commands\/(start\/demo|operate\/(run|up))\.ts|load_commands\.ts)/;
+  /_test\.ts$|^cli\/(demo\/|run\/|commands\/(start\/demo|operate\/(run|up))\.ts|load_commands\.ts|common\/clock\.ts)/;
 const GLOBAL_TIME =
   /^(Date\.now|performance\.now|AbortSignal\.timeout|Temporal\.Now|setTimeout|setInterval|systemClock)$/;
 

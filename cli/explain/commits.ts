@@ -1,5 +1,5 @@
 /** Reads and formats where a commit is, and which commits an approval or a rollback moves. @module */
-import { isHash, parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
 import {
   type CommitAnswer,
   type CommitApplication,
@@ -20,27 +20,9 @@ import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.t
 import { type Application, readCommitRange, readCommitReport } from "../../shared/relations/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { formatError } from "../common/format_error.ts";
-import { formatRows, UsageError } from "../common/output.ts";
-import { Checkout } from "../plan/checkout.ts";
+import { formatRows } from "../common/output.ts";
 import { askServer } from "../wait/commit.ts";
 import { listStepRows, type NamespaceFlag } from "./next_steps.ts";
-
-/** Returns the hash that a name such as HEAD has in the current checkout. @throws UsageError */
-export async function resolveLocalCommit(text: string): Promise<string> {
-  if (isHash(text)) return text;
-  try {
-    return await new Checkout(".", new AbortController().signal).read(
-      "rev-parse",
-      "--verify",
-      "--end-of-options",
-      `${text}^{commit}`,
-    );
-  } catch {
-    throw new UsageError(
-      `Cannot find the commit "${text}": --revision takes a hash of at least 7 digits, or in a Git checkout a name such as HEAD`,
-    );
-  }
-}
 
 /** @throws Error if Convoy does not know the commit */
 export async function fetchCommitReport(

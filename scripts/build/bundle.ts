@@ -1,7 +1,7 @@
 /** Builds the bundle: one JavaScript file with Convoy, its dependencies, its assets and their licenses. @module */
 import { readdirSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { stop } from "esbuild";
 import { bundleUi, UI_ASSET } from "../../apiserver/ui/mod.ts";
 import { bundleCommand } from "../../cli/common/self.ts";
@@ -9,6 +9,7 @@ import manifest from "../../package.json" with { type: "json" };
 import { listAssets, readAsset } from "../../shared/base/runtime/assets.ts";
 import { ENGINES_ASSET, MEMORY_ASSET, WORKER_ASSET } from "../../shared/render/pipeline/engine/load.ts";
 import { ROOT } from "../repository.ts";
+import { writeClientPrograms } from "./client_programs.ts";
 import { findBundledPackages, formatNotices, formatSbom } from "./dependencies.ts";
 import { digestFiles } from "./digest.ts";
 import { run, smokeTest, withTempDir } from "./run.ts";
@@ -44,20 +45,23 @@ export async function buildBundle(dir: string = DIST): Promise<string> {
 
 async function writeBundles(dir: string): Promise<void> {
   // The first `deno bundle` on a machine installs esbuild, which fails if several do that at once.
-  const workerChunks = await link(WORKER_ASSET);
-  const [chunks, ui] = await Promise.all([link("mod.ts"), bundleUi({ minify: false })]);
+  const workerChunks = await link([WORKER_ASSET]);
+  const [chunks, ui] = await Promise.all([link(["mod.ts"]), bundleUi({ minify: false })]);
   const packages = findBundledPackages([...chunks.values(), ui.script].join("\n"));
-  // esbuild names modules by their path in Deno's cache, which differs between machines.
-  const names = new Map(packages.map(({ folder, name }) => [`"${folder}/`, `"${name}/`]));
-  const folders = new RegExp([...names.keys()].map(RegExp.escape).join("|"), "g");
-  for (const [file, code] of chunks) chunks.set(file, code.replace(folders, (folder) => names.get(folder)!));
+  const folders = new Map(packages.map(({ folder, name }) => [resolve(ROOT, folder), name]));
+  renamePackages(chunks, folders, ROOT);
+  const clientChunks = await withTempDir(async (work) => {
+    const linked = await link(await writeClientPrograms(work), work);
+    renamePackages(linked, folders, await Deno.realPath(work));
+    return linked;
+  });
   const [code, worker] = await Promise.all([joinModules("mod.js", chunks), joinModules("worker.js", workerChunks)]);
   const assets = new Map(
     [ENGINES_ASSET, MEMORY_ASSET, ...listAssets("examples")].map((path) => [path, readAsset(path)]),
   )
     .set(WORKER_ASSET, new TextEncoder().encode(worker))
     .set(UI_ASSET, new TextEncoder().encode(JSON.stringify(await bundleUi())));
-  await writeSplitBundle(dir, assets, chunks);
+  await writeSplitBundle(dir, assets, chunks, clientChunks);
 
   const licenses = {
     "LICENSE": await Deno.readTextFile(join(ROOT, "LICENSE")),
@@ -75,14 +79,24 @@ async function writeBundles(dir: string): Promise<void> {
   await Promise.all([bundle, join(dir, SPLIT_BUNDLE)].map((path) => smokeTest(bundleCommand(path))));
 }
 
-/** Returns the sealed chunks of a program by name. `deno bundle` runs esbuild with the versions in deno.lock. */
-function link(entry: string): Promise<Map<string, string>> {
+/** Returns the sealed chunks of programs by name. `deno bundle` runs esbuild with the versions in deno.lock. */
+function link(entries: readonly string[], cwd: string = ROOT): Promise<Map<string, string>> {
   return withTempDir(async (dir) => {
     const flags = ["--platform=deno", "--quiet", "--code-splitting", "--outdir", dir];
-    await run([Deno.execPath(), "bundle", ...flags, entry], ROOT);
+    await run([Deno.execPath(), "bundle", "--config", join(ROOT, "deno.json"), ...flags, ...entries], cwd);
     const chunks = new Map(readdirSync(dir).map((name) => [name, Deno.readTextFileSync(join(dir, name))]));
     return new Map(chunks.entries().map(([name, code]) => [name, sealModule(restoreNamedExports(code, chunks))]));
   });
+}
+
+/**
+ * esbuild names modules by the path from `cwd` to Deno's cache, which differs between machines.
+ * @param folders the name of the package in each folder
+ */
+function renamePackages(chunks: Map<string, string>, folders: ReadonlyMap<string, string>, cwd: string): void {
+  const names = new Map(folders.entries().map(([folder, name]) => [`"${relative(cwd, folder)}/`, `"${name}/`]));
+  const pattern = new RegExp([...names.keys()].map(RegExp.escape).join("|"), "g");
+  for (const [file, code] of chunks) chunks.set(file, code.replace(pattern, (folder) => names.get(folder)!));
 }
 
 /** Makes a dynamic import of a CommonJS package return its named exports. Its chunk has only a default export. */

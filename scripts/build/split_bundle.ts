@@ -7,15 +7,20 @@ import { createHash } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { transform } from "esbuild";
+import { CLIENT_PROGRAMS, getProgramName } from "./client_programs.ts";
 
 /** The path of the entry point in the build's output folder. */
 export const SPLIT_BUNDLE = "lib/mod.js";
 
-/** @param chunks The code of each file, by its name. */
+/**
+ * @param main The code of each file of the main program, by its name.
+ * @param clients The same for the programs of the client commands.
+ */
 export async function writeSplitBundle(
   output: string,
   assets: ReadonlyMap<string, Uint8Array>,
-  chunks: ReadonlyMap<string, string>,
+  main: ReadonlyMap<string, string>,
+  clients: ReadonlyMap<string, string>,
 ): Promise<void> {
   const dir = dirname(join(output, SPLIT_BUNDLE));
   await rm(dir, { recursive: true, force: true });
@@ -24,7 +29,7 @@ export async function writeSplitBundle(
   const hash = assets.values().reduce((hash, content) => hash.update(content), createHash("sha256"));
   const folder = `assets-${hash.digest("hex").slice(0, 8)}/`;
   const define = { CONVOY_ASSETS: JSON.stringify(folder) };
-  for (const [name, chunk] of chunks) {
+  for (const [name, chunk] of addEntryPoint(main, clients)) {
     // Deno would read the target of every import with a literal specifier before it starts the program.
     const lazy = chunk.replace(/\bimport\(("\.\/[\w.-]+\.js")\)/g, "import(import.meta.resolve($1))");
     // Identifiers are preserved for readable stack traces.
@@ -35,6 +40,16 @@ export async function writeSplitBundle(
     await mkdir(dirname(join(dir, folder, path)), { recursive: true });
     await Deno.writeFile(join(dir, folder, path), content);
   }
+}
+
+/** Returns all files, with an entry point that starts the program of the first argument. */
+function addEntryPoint(main: ReadonlyMap<string, string>, clients: ReadonlyMap<string, string>): Map<string, string> {
+  const files = new Map([...main, ...clients]);
+  const programs = CLIENT_PROGRAMS.flatMap((commands) => commands.map((name) => [name, getProgramName(commands)]));
+  const program = `new Map(${JSON.stringify(programs)}).get(Deno.args[0]) ?? "main-program"`;
+  return files
+    .set("main-program.js", main.get("mod.js")!.replace("import.meta.main", "true"))
+    .set("mod.js", `await import(import.meta.resolve(\`./\${${program}}.js\`));`);
 }
 
 /**

@@ -2,6 +2,10 @@
 export * from "./resources.ts";
 export { EVENTS } from "../kube/controller/mod.ts";
 export * from "./kinds/types.ts";
+export { durationMs, parseDuration } from "./durations.ts";
+export { VARIABLE_NAME } from "./schema/rules.ts";
+export { goesToHub, HUB_CLUSTER, isHubOnly } from "./hub_cluster.ts";
+export { HUB_SERVICE_ACCOUNT, RELEASE_SCOPE_KINDS } from "./kinds/hub.ts";
 export { type ReleaseSpec, releaseSpec } from "./kinds/release.ts";
 export {
   CONVERTED_LIMITS,
@@ -24,7 +28,8 @@ export { ENVIRONMENT_PIN_ERROR, type ReleaseSetSpec, releaseSetSpec } from "./ki
 export type { CheckStatus, StepCheck } from "./kinds/release_set_check.ts";
 export * from "./kinds/release_set_status.ts";
 export { type HookRecord, type InventoryEntry, releaseInventoryFields } from "./kinds/release_inventory.ts";
-export { clusterSpec, type ClusterStatus, clusterStatus, getRateLimit, RATE_LIMIT_FALLBACKS } from "./kinds/cluster.ts";
+export { clusterSpec, type ClusterStatus, clusterStatus } from "./kinds/cluster.ts";
+export * from "./queries/rate_limit.ts";
 export type { PinnedArtifact, PinnedInputs } from "./kinds/pinned_inputs.ts";
 export {
   addPruneRequest,
@@ -35,6 +40,7 @@ export {
   pruneToken,
 } from "./requests/prune.ts";
 export * from "./requests/restore.ts";
+export { isCatchingUp } from "./queries/catching_up.ts";
 export { renderSpec } from "./kinds/render.ts";
 export * from "./kinds/sources.ts";
 export {
@@ -66,7 +72,7 @@ export * from "./queries/remediation.ts";
 export { toOpenApi } from "./schema/openapi.ts";
 export { requireConvoyApi } from "./require_api.ts";
 export type { IgnoreRule } from "./kinds/ignore_rule.ts";
-export { matchesLabels } from "./schema/label_selector.ts";
+export { matchesLabels } from "./queries/labels.ts";
 export * from "./kinds/health_rule.ts";
 export * from "./queries/monitored_entries.ts";
 export * from "./queries/revision.ts";

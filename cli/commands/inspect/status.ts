@@ -1,8 +1,10 @@
 import { type Command, Option } from "commander";
 import { CLUSTERS, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { type CommitReport, describeSkippedHooks, STATE_WORDS, type StateWord } from "../../../shared/api/state/mod.ts";
+import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { ConnectOptions } from "../../common/connect.ts";
-import { fetchCommitReport, formatCommitReport, resolveLocalCommit } from "../../explain/commits.ts";
+import { fetchCommitReport, formatCommitReport } from "../../explain/commits.ts";
+import { resolveLocalCommit } from "../../explain/local_commit.ts";
 import { withWarnedConnection } from "../../explain/connection.ts";
 import { findProblems } from "../../explain/fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "../../explain/fleet_report.ts";
@@ -78,7 +80,14 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
       await withWarnedConnection(options, clock, async (api) => {
         const flag = (namespace: string): string =>
           options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
-        for (const { name } of named.filter(({ resource }) => resource === RELEASES)) await rejectKnownName(api, name);
+        const warn = (): void =>
+          printError("warning: objects are not shown, because you may not get releaseinventories");
+        const releases = named.filter(({ resource }) => resource === RELEASES).map(({ name }) => name);
+        // A name usually means a Release, so its other meanings are checked only if there is none.
+        const found = !commit && named.length === 1 && releases[0]?.includes("/") === false
+          ? await ignoreNotFound(readReleaseDetails(api, releases[0], warn))
+          : undefined;
+        for (const name of found ? [] : releases) await rejectKnownName(api, name);
         if (commit) {
           const report = selectApplications(
             await fetchCommitReport(api, commit),
@@ -91,13 +100,11 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
           if (index > 0) print("");
           const isBare = selected?.resource === RELEASES && args.includes(selected.name) &&
             args.length === named.length;
-          const target = isBare && await isOnlySet(api, selected.name)
+          const target = !found && isBare && await isOnlySet(api, selected.name)
             ? { ...selected, resource: RELEASE_SETS }
             : selected;
           if (target?.resource === RELEASES) {
-            const warn = (): void =>
-              printError("warning: objects are not shown, because you may not get releaseinventories");
-            const details = await readReleaseDetails(api, target.name, warn);
+            const details = found ?? await readReleaseDetails(api, target.name, warn);
             const { release } = details;
             const applications = release.spec.render.convert && await readFollowedApplications(api, release);
             const report = buildReleaseReport(details, await readSources(api.client, release), flag, applications);

@@ -1,6 +1,6 @@
 /** Computes when a check takes its samples. @module */
 import type { StepCheck } from "../kinds/release_set_check.ts";
-import { durationMs } from "../schema/rules.ts";
+import { durationMs } from "../durations.ts";
 
 /** Data that is missing for this many intervals is a gap. */
 export const GAP_INTERVALS = 3;

@@ -1,7 +1,7 @@
 /** Validates the checks of a step beyond their schema. @module */
 import { check as checkSchema, type StepCheck } from "../kinds/release_set_check.ts";
 import { ExpressionError } from "../releaseset/mod.ts";
-import { durationMs } from "../schema/rules.ts";
+import { durationMs } from "../durations.ts";
 import { compileHttpRule, compileValueRule, PassError } from "./pass.ts";
 import { validateQuery } from "./query.ts";
 import { GAP_INTERVALS, getCheckTiming } from "./timing.ts";

@@ -1,8 +1,8 @@
 /** Decides what Grants allow. Every process that enforces a Grant uses these functions. @module */
 import { keyOf, type KubeObject } from "../../kube/client/mod.ts";
 import type { Grant } from "../kinds/grant.ts";
-import { isHubOnly } from "../kinds/hub.ts";
-import { matchesLabels } from "../schema/label_selector.ts";
+import { isHubOnly } from "../hub_cluster.ts";
+import { matchesLabels } from "../queries/labels.ts";
 import { getEnvironment } from "../queries/environments.ts";
 import { getClusterRef, getSourceRef, sourceObjectKey, type SourceRef } from "../queries/references.ts";
 import { ORIGINAL_REPOSITORY_ANNOTATION } from "../resources.ts";

@@ -1,11 +1,9 @@
 /** `spec.hub` of a Release, which applies Convoy's own objects to Convoy's API server. @module */
 import * as z from "zod";
 import { atomicList, numberOrPercent } from "../schema/common_schemas.ts";
-import { HUB_CLUSTER, type HubUser, isHubOnly } from "../hub_cluster.ts";
+import { HUB_CLUSTER } from "../hub_cluster.ts";
 import { GROUP } from "../resources.ts";
 import { objectName, text } from "../schema/rules.ts";
-
-export { HUB_CLUSTER, isHubOnly };
 
 /** The hub ServiceAccount that Convoy's built-in roles may impersonate, in any namespace. */
 export const HUB_SERVICE_ACCOUNT = "convoy-gitops";
@@ -26,11 +24,6 @@ export const hub = z.object({
 }).describe(
   `Applies the objects of Convoy's API group to Convoy's API server. With cluster.name ${HUB_CLUSTER}, all objects go there.`,
 );
-
-/** Whether the Release applies the objects of this API group to Convoy's API server. */
-export function goesToHub(release: HubUser, group: string | undefined): boolean {
-  return release.spec.hub !== undefined && (group === GROUP || isHubOnly(release));
-}
 
 export const RELEASE_SCOPE_KINDS: ReadonlySet<string> = new Set([
   ...["Release", "GitRepository", "HelmRegistry", "OCIRegistry"].map((kind) => `${GROUP}/${kind}`),

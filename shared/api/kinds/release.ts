@@ -12,7 +12,8 @@ import { render } from "./release_render.ts";
 import { source } from "./release_source.ts";
 import { lifecycle, mutation, pin } from "./release_requests.ts";
 import { retention } from "./release_status.ts";
-import { DEFAULT_ROLLOUT_TIMEOUT, duration, label, labelValue, objectName, text, withRules } from "../schema/rules.ts";
+import { DEFAULT_ROLLOUT_TIMEOUT } from "../durations.ts";
+import { duration, label, labelValue, objectName, text, withRules } from "../schema/rules.ts";
 
 const clusterRef = z.object({
   name: objectName().describe("Name of the Cluster."),

@@ -67,8 +67,6 @@ export function rendersSecrets(
     listValueReferences(render).some(({ kind }) => kind === "Secret");
 }
 
-export { durationMs, parseDuration, VARIABLE_NAME } from "../schema/rules.ts";
-
 /** The author and subject of a Git commit. */
 export type Commit = NonNullable<NonNullable<SourceStatus["artifact"]>["commit"]>;
 

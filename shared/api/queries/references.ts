@@ -3,8 +3,6 @@ import { keyOf, type Resource } from "../../kube/client/mod.ts";
 import { GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES } from "../resources.ts";
 import type { Release } from "../kinds/types.ts";
 
-export { goesToHub, HUB_CLUSTER, HUB_SERVICE_ACCOUNT, isHubOnly, RELEASE_SCOPE_KINDS } from "../kinds/hub.ts";
-
 export interface SourceRef {
   resource: Resource;
   namespace: string;

@@ -1,5 +1,5 @@
 /** Matches Clusters against a ReleaseSet's cluster selection. @module */
-import { matchesLabels } from "../schema/label_selector.ts";
+import { matchesLabels } from "../queries/labels.ts";
 import type { Cluster, ReleaseSetSpec } from "../mod.ts";
 
 export type ClusterSelection = ReleaseSetSpec["clusters"];

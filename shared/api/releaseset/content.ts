@@ -1,6 +1,6 @@
 /** Builds the Release for one cluster from a ReleaseSet's template and overrides. @module */
 import { createHash } from "node:crypto";
-import { hasSetExpression } from "../schema/expression_schema.ts";
+import { hasSetExpression } from "../set_expression.ts";
 import type { Expander } from "./expressions.ts";
 import { toOpenApi } from "../schema/openapi.ts";
 import { type ReleaseSetSpec, type ReleaseSpec, releaseSpec } from "../mod.ts";

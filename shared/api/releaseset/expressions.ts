@@ -4,7 +4,7 @@ import { CelCompiler, CostBudget, isMissingKey } from "../../base/cel/mod.ts";
 import { isObject, type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
 import { parseDocuments, parseYaml, toYaml } from "../../base/yaml/mod.ts";
 import type { OpenApiSchema } from "../../kube/ssa/mod.ts";
-import { EXPRESSION_START, hasSetExpression } from "../schema/expression_schema.ts";
+import { EXPRESSION_START, hasSetExpression } from "../set_expression.ts";
 
 /** The cost limit of all expressions of one Release, including the size of their results. */
 const COST_LIMIT = 20_000;

@@ -1,18 +1,12 @@
 /** Lets the strings of a schema contain `${{ }}` expressions, which are validated after they are expanded. @module */
 import * as z from "zod";
-
-/** Starts an expression in a ReleaseSet. */
-export const EXPRESSION_START = "${{";
+import { EXPRESSION_START, hasSetExpression } from "../set_expression.ts";
 
 const MAX_LENGTH = 1024;
 
 interface Validation {
   rule: string;
   message: string;
-}
-
-export function hasSetExpression(value: unknown): value is string {
-  return typeof value === "string" && value.includes(EXPRESSION_START);
 }
 
 /** Returns a copy of the schema in which the pattern of a string applies only if the string has no expression. */

@@ -1,4 +1,4 @@
-/** The schema and evaluation of a Kubernetes label selector. @module */
+/** The schema of a Kubernetes label selector. @module */
 import * as z from "zod";
 import { atomicList } from "./common_schemas.ts";
 import { forbidPattern, labelValue, text, withRules } from "./rules.ts";
@@ -35,14 +35,3 @@ export const SELECTOR_OR_NAMES = {
   ok: (value: { selector?: unknown; names?: unknown }): boolean =>
     value.selector !== undefined || value.names !== undefined,
 };
-
-export function matchesLabels(selector: z.output<typeof labelSelector>, labels: Record<string, string>): boolean {
-  const getLabel = (key: string) => Object.hasOwn(labels, key) ? labels[key] : undefined;
-  return Object.entries(selector.matchLabels ?? {}).every(([key, value]) => getLabel(key) === value) &&
-    (selector.matchExpressions ?? []).every(({ key, operator, values = [] }) => {
-      const value = getLabel(key);
-      if (operator === "Exists") return value !== undefined;
-      if (operator === "DoesNotExist") return value === undefined;
-      return (value !== undefined && values.includes(value)) === (operator === "In");
-    });
-}

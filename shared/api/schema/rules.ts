@@ -7,6 +7,7 @@
  * @module
  */
 import * as z from "zod";
+import { durationMs } from "../durations.ts";
 
 /** A CEL rule on a value (`x-kubernetes-validations`). */
 interface CelRule<T = never> {
@@ -80,7 +81,6 @@ const MS = "[0-9]{1,9}ms";
 const DURATION = `^(${H})?(${M})?(${S})?(${MS})?$`;
 const DURATION_EXPRESSION = new RegExp(DURATION);
 const ONE_SECOND = 1000;
-export const DEFAULT_ROLLOUT_TIMEOUT = "5m";
 
 /** A Go duration of at least one second. */
 export const duration = () =>
@@ -97,20 +97,6 @@ export const duration = () =>
       ok: (value) => value === "" || !DURATION_EXPRESSION.test(value) || durationMs(value) >= ONE_SECOND,
     },
   );
-
-const UNIT_MS: Record<string, number> = { ms: 1, s: ONE_SECOND, m: 60_000, h: 3_600_000 };
-
-/** Converts a duration such as `1h30m` to milliseconds. */
-export function durationMs(value: string): number {
-  let total = 0;
-  for (const [, n, unit] of value.matchAll(/([0-9]+(?:\.[0-9]+)?)(ms|s|m|h)/g)) total += Number(n) * UNIT_MS[unit!]!;
-  return total;
-}
-
-/** Like {@link durationMs}, for unvalidated text. All of it must match, so that the unsupported "1d12h" is not read as 12 hours. */
-export function parseDuration(text: string): number | undefined {
-  return /^(\d+(\.\d+)?(h|ms|m|s))+$/.test(text) ? durationMs(text) : undefined;
-}
 
 const SUBDOMAIN = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$";
 

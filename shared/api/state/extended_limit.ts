@@ -1,5 +1,5 @@
 /** Decides how long a Release waits where the tool that it replaces has no time limit. @module */
-import { DEFAULT_ROLLOUT_TIMEOUT } from "../schema/rules.ts";
+import { DEFAULT_ROLLOUT_TIMEOUT } from "../durations.ts";
 import type { Release } from "../kinds/types.ts";
 
 /** A retry would interrupt a slow migration, so only a hook or a rollout that hangs should reach this limit. */

@@ -1,7 +1,7 @@
 /** Carries the results of a Release over to the commits that do not affect it. @module */
 import {
-  getRestoreState,
   getValuesUse,
+  isCatchingUp,
   listGenerators,
   type Release,
   sourceObjectKey,
@@ -87,7 +87,7 @@ function hasHandledFiles(repositories: Repositories, release: Release): boolean 
   // A commit can end or replace each of these, even if it changes no file.
   if (spec.pin || status.approval || status.remediation || status.freeze?.override) return false;
   const request = metadata.annotations?.[SYNC_REQUESTED_AT];
-  if (getRestoreState(release) || (request && request !== status.handledSyncRequest)) return false;
+  if (isCatchingUp(release) || (request && request !== status.handledSyncRequest)) return false;
   return hasSameFiles(repositories, release);
 }
 

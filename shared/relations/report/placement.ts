@@ -7,7 +7,7 @@ import {
   listAttempts,
   readStartTime,
 } from "../../api/history/mod.ts";
-import { getRestoreState, isHubOnly, type Release } from "../../api/mod.ts";
+import { isCatchingUp, isHubOnly, type Release } from "../../api/mod.ts";
 import {
   activePin,
   type CommitClusters,
@@ -100,7 +100,7 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   const set = scope.view.findSet(release);
   if (set && spec.observeOnly) return { state: "Observed" };
   // The records of a restored Release describe the time of the backup.
-  if (getRestoreState(release) || !deploysCommits(release)) return { state: "Waiting" };
+  if (isCatchingUp(release) || !deploysCommits(release)) return { state: "Waiting" };
   const step = set && set.spec.strategy.commits !== "Follow" ? findReleaseStep(set, release) : undefined;
   const passed = step ? findCarrier(scope, set!, step) : undefined;
   const carrier = passed ? findMemberCarrier(scope, release, set!, passed) : findCarrier(scope, release);

@@ -1,9 +1,9 @@
 /** Reads the result of a commit in a Release. @module */
 import { findAttemptEntry, isFailedResult, listAttempts } from "../../api/history/mod.ts";
 import {
-  getRestoreState,
   getSourceRef,
   type GitRepository,
+  isCatchingUp,
   listGenerators,
   matchesRevision,
   type Release,
@@ -199,7 +199,7 @@ export function readRollout(
     readSelectedProgress(release);
   if ("done" in verdict && state === "Succeeded") {
     const { pending: message = "", failsIfLasting } = checkHealth(release) ?? {};
-    if (failsIfLasting && !getRestoreState(release)) {
+    if (failsIfLasting && !isCatchingUp(release)) {
       return {
         ...SUCCEEDED,
         state: "Degraded",
@@ -207,7 +207,7 @@ export function readRollout(
         cause: selectOwnCause(release, findCondition(release.status!.conditions, "Healthy")?.message),
       };
     }
-    const isTolerated = hasOnlyOldFaults(release) && !getRestoreState(release) &&
+    const isTolerated = hasOnlyOldFaults(release) && !isCatchingUp(release) &&
       !heartbeats?.describeStale("health", release);
     return Failed.absent || isTolerated
       ? SUCCEEDED

@@ -1,6 +1,6 @@
 /** Reads the problems of a Release from its conditions. @module */
 import { isFailedResult } from "../../api/history/mod.ts";
-import { getRestoreState, type NotificationEvent, type Release } from "../../api/mod.ts";
+import { isCatchingUp, type NotificationEvent, type Release } from "../../api/mod.ts";
 import {
   type ConditionState,
   findDeployerFault,
@@ -29,7 +29,7 @@ export interface Signal {
 
 export function readSignals(release: Release, heartbeats: Staleness): Record<Problem, Signal> {
   // The conditions of a restored Release describe the time of the backup.
-  if (getRestoreState(release)) {
+  if (isCatchingUp(release)) {
     return { Failed: { present: findRestoredFailure(release) }, Degraded: {}, Unreachable: {}, Drifted: {} };
   }
   const state = readReleaseState(release, readStaleness((loop) => heartbeats?.describeStale(loop, release)));

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { V8_FLAGS } from "../../../cli/common/self.ts";
 import { compileBinary, runDenoCompile } from "../../../scripts/build/binary.ts";
 import { buildBundle, DIST } from "../../../scripts/build/bundle.ts";
+import { CLIENT_PROGRAMS, getProgramName } from "../../../scripts/build/client_programs.ts";
 import { digestFiles } from "../../../scripts/build/digest.ts";
 import { run, withTempDir } from "../../../scripts/build/run.ts";
 import { findFiles, ROOT } from "../../../scripts/repository.ts";
@@ -34,6 +35,29 @@ Deno.test("the bundle is ASCII, has no path of the build machine and credits the
   }
   assert.ok(text.includes("GNU LESSER GENERAL PUBLIC LICENSE"));
   assert.ok(!versions.has("fast-check"), "test dependencies are omitted");
+});
+
+/** Returns the code of the files and of all that they import statically. */
+function readImportGraph(names: readonly string[]): string[] {
+  const files = new Set(names);
+  return Array.from(files.values(), (name) => {
+    const code = readFileSync(join(DIST, "lib", name), "utf8");
+    for (const [, imported] of code.matchAll(/(?:from|import)"\.\/([\w.-]+\.js)"/g)) files.add(imported!);
+    return code;
+  });
+}
+
+Deno.test("a command that only reads loads little code, and no library for schemas, CEL, metrics or proxies", async () => {
+  await ensureBundle();
+  for (const command of ["status", "wait", "history", "tree", "logs", "get", "events"] as const) {
+    const entry = `${getProgramName(CLIENT_PROGRAMS.find((commands) => commands.includes(command))!)}.js`;
+    const lazy = readImportGraph([entry]).join().match(new RegExp(`(?<="\\./)(clock|${command})-[\\w-]+\\.js`, "g"))!;
+    assert.equal(new Set(lazy).size, 2);
+    const files = readImportGraph(["mod.js", entry, ...lazy]);
+    const code = files.join();
+    assert.equal(/\$ZodType|class RE2JS|CelError|prom-client\/|socks\/build/.exec(code)?.[0], undefined, command);
+    assert.ok(files.length <= 30 && code.length < 1e6, `${command}: ${code.length} bytes in ${files.length} files`);
+  }
 });
 
 Deno.test("a binary that does not run Convoy is discarded, along with the previous one", () =>

@@ -7,7 +7,7 @@ import type { ServedResource } from "../../../apiserver/generic/registry.ts";
 import { parseRequest } from "../../../apiserver/generic/request_info.ts";
 import { parseTokens } from "../../../apiserver/serving/token_file.ts";
 import { parseChallenges } from "../../../controllers/sources/registry/challenge.ts";
-import { matchesLabels } from "../../../shared/api/schema/label_selector.ts";
+import { matchesLabels } from "../../../shared/api/queries/labels.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { parseWarnings } from "../../../shared/base/format/mod.ts";

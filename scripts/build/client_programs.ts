@@ -1,0 +1,88 @@
+/**
+ * Builds small programs for the client commands. A bundler splits a program only between files, so in the main program a
+ * command loads all that any role needs from the files that it imports, such as every schema. A program of its own
+ * contains only the declarations that its commands reach.
+ * @module
+ */
+import { join, resolve } from "node:path";
+import { build, type Plugin } from "esbuild";
+import { type CommandName, findCommandModule } from "../../cli/load_commands.ts";
+import { ROOT } from "../repository.ts";
+import { SourceModules } from "./source_modules.ts";
+
+/** The commands of each program. Commands that share one load some of each other's code, but need less disk space. */
+export const CLIENT_PROGRAMS: readonly (readonly CommandName[])[] = [
+  ["status", "wait"],
+  ["history"],
+  ["tree", "logs"],
+  ["get", "events"],
+  [
+    "sync",
+    "approve",
+    "pause",
+    "unpause",
+    "restart",
+    "suspend",
+    "resume",
+    "rollback",
+    "retire",
+    "pin",
+    "unpin",
+    "mutate",
+    "delete",
+    "diff",
+  ],
+];
+
+/** Files whose dynamic imports no client command reaches: the early start of the render engines, and tracing. */
+const OTHER_LOADERS = ["mod.ts", "cli/common/tracing.ts"];
+
+/** Returns the file name of a program's entry point, without the extension. */
+export function getProgramName(commands: readonly CommandName[]): string {
+  return `${commands[0]}-program`;
+}
+
+/** Writes the modules of all programs to `dir`, and returns their entry points. Imports of packages stay as they are. */
+export async function writeClientPrograms(dir: string): Promise<string[]> {
+  const modules = new SourceModules();
+  return await Promise.all(CLIENT_PROGRAMS.map(async (commands) => {
+    const name = getProgramName(commands);
+    const { warnings } = await build({
+      absWorkingDir: ROOT,
+      entryPoints: { [name]: "./mod.ts" },
+      outdir: dir,
+      chunkNames: `${name}/[name]-[hash]`,
+      plugins: [createPlugin(commands, modules)],
+      define: { "import.meta.main": "true" },
+      bundle: true,
+      splitting: true,
+      format: "esm",
+      platform: "neutral",
+      logLevel: "silent",
+    });
+    if (warnings.length > 0) throw new Error(`Cannot bundle ${name}: ${warnings[0]!.text}`);
+    return `${name}.js`;
+  }));
+}
+
+function createPlugin(commands: readonly CommandName[], modules: SourceModules): Plugin {
+  const included = commands.map(findCommandModule);
+  const isAbsent = (importer: string, path: string): boolean =>
+    importer === join(ROOT, "cli/load_commands.ts")
+      ? /^\.\/(commands|switch)\//.test(path) && !included.includes(path)
+      : OTHER_LOADERS.some((file) => importer === join(ROOT, file));
+  return {
+    name: "client",
+    setup({ onResolve, onLoad }): void {
+      onResolve({ filter: /^[^./]/ }, ({ path }) => ({ external: true, sideEffects: path === "reflect-metadata" }));
+      onResolve({ filter: /^/ }, ({ path, importer, resolveDir, kind }) => {
+        if (kind === "dynamic-import" && isAbsent(importer, path)) return { path: "absent", namespace: "absent" };
+        return { path: resolve(resolveDir, path), sideEffects: kind === "entry-point" };
+      });
+      onLoad({ filter: /^/, namespace: "absent" }, () => ({
+        contents: 'throw new Error("Cannot load the module: it is part of another program");',
+      }));
+      onLoad({ filter: /\.ts$/ }, async ({ path }) => ({ contents: await modules.rewrite(path) }));
+    },
+  };
+}

@@ -1,0 +1,12 @@
+import type { ClusterSpec } from "../kinds/cluster.ts";
+
+/** The value of each rate limit field if only the other is set. Version 0.1.0 stored them as defaults. */
+export const RATE_LIMIT_FALLBACKS = { qps: 50, burst: 100 } as const;
+
+/** Returns a Cluster's fixed rate limit, or undefined if it has none. */
+export function getRateLimit(
+  { qps, burst }: Pick<ClusterSpec, "qps" | "burst"> = {},
+): { qps: number; burst: number } | undefined {
+  if (qps === undefined && burst === undefined) return undefined;
+  return { qps: qps ?? RATE_LIMIT_FALLBACKS.qps, burst: burst ?? RATE_LIMIT_FALLBACKS.burst };
+}
