@@ -12,7 +12,7 @@ import {
   SYNC_REQUESTED_AT,
   watchGrants,
 } from "../../shared/api/mod.ts";
-import { type Enqueue, findCondition } from "../../shared/kube/controller/mod.ts";
+import { type Action, type Enqueue, findCondition } from "../../shared/kube/controller/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { arePathsUnchanged } from "../../shared/hub/unaffected/mod.ts";
@@ -21,7 +21,7 @@ import { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import { CheckRunner } from "./checks/mod.ts";
 import { IdleSets } from "./idle/idle_sets.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
-import { owningSetKey, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
+import { isSharedSnapshot, owningSetKey, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
 import { listReferenceOwners } from "./sources/reference_store.ts";
 import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
@@ -36,6 +36,9 @@ const CLEANUP_DELAY_MS = 3_000;
 const PREVIEW_DELAY_MS = 1_000;
 /** The delay of the sets whose files a commit leaves unchanged, which lets the others go first. */
 const UNAFFECTED_DELAY_MS = 1_000;
+
+/** The key in the queue that deletes the unused shared snapshots. No set has a key without a namespace. */
+const SNAPSHOTS_KEY = "snapshots";
 
 type Informers = ReleaseInformers & { sets: Informer<ReleaseSet> };
 
@@ -68,7 +71,10 @@ async function run(ctx: RoleContext): Promise<void> {
       informer: informers.sets,
       syncAnnotation: SYNC_REQUESTED_AT,
       waitForInformers: listInformers(informers),
-      reconcile: (key, { signal }) => idle.run(key, () => reconciler.reconcile(key, signal)),
+      async reconcile(key, { signal }): Promise<Action> {
+        if (key !== SNAPSHOTS_KEY) return await idle.run(key, () => reconciler.reconcile(key, signal));
+        return await reconciler.snapshots.deleteUnused(signal) ? { await: "change" } : { after: CLEANUP_DELAY_MS };
+      },
       addHandlers(enqueue): (() => void)[] {
         queue = enqueue;
         // No event reports a deleted set whose last Release was deleted just before a restart.
@@ -98,10 +104,12 @@ function addEventHandlers(
   enqueue: Enqueue,
 ): (() => void)[] {
   const enqueueAll = (found: ReleaseSet[]) => found.forEach((set) => enqueue.addAfter(keyOf(set), DEBOUNCE_MS));
+  const enqueueCleanup = reconciler.snapshots.onRelease = () => enqueue.addAfter(SNAPSHOTS_KEY, CLEANUP_DELAY_MS);
   // The set of a snapshot in another namespace is enqueued even if it is deleted, so that the snapshot is cleaned up.
   const enqueueSnapshotOwner = (repository: GitRepository | undefined) => {
     const key = repository?.metadata.annotations?.[SNAPSHOT_OWNER];
     if (key) enqueue.addAfter(key, DEBOUNCE_MS);
+    if (repository && isSharedSnapshot(repository)) enqueueCleanup();
   };
   const enqueueOwner = (release: Release) => {
     const owners = findOwningSets(sets, release);
@@ -122,10 +130,13 @@ function addEventHandlers(
     }
     if (isOnlyCommit && hasSameCommit(old, repository)) return;
     if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
-      // Each set has its own snapshots. One that names the snapshot of another set notices a change at its next poll.
+      // A set that names the snapshot of another set notices a change at its next poll.
       const owner = repository.metadata.annotations[SNAPSHOT_OWNER] ?? findOwningSets(sets, repository).map(keyOf)[0];
       // A set polls while it waits for the first result. With priority, its Releases need not wait for other sets' snapshots.
-      if (owner && repository.status) enqueue.add(owner, true);
+      const isShared = isSharedSnapshot(repository);
+      const users = isShared ? reconciler.snapshots.listUsers(repository) : [owner ?? []].flat();
+      for (const key of repository.status ? users : []) enqueue.add(key, true);
+      if (isShared && users.length === 0) enqueueCleanup();
       return;
     }
     const since = isOnlyCommit ? old.status?.artifact : undefined;

@@ -13,6 +13,7 @@ export async function execute(
   { fleet, plan, assigned, removals }: Decision,
   { stored, retained }: Report,
 ): Promise<boolean> {
+  inputs.sourceCache.uses.cover(stored, retained);
   const hasUpdated = await writer.execute(set, fleet, plan, removals, signal);
   await store.deleteUnused(stored);
   await previews.deleteUnused(stored);

@@ -14,7 +14,7 @@ import {
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
-import { owningSetKey, setLabel, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
+import { isSharedSnapshot, owningSetKey, setLabel, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 import { mayUseCluster } from "../../shared/releaseset/resolve/mod.ts";
 
 const BY_SET = "release-by-set";
@@ -22,6 +22,7 @@ const BY_REPOSITORY = "release-by-git-repository";
 const BY_LABEL = "set-by-label";
 const BY_OWNER = "snapshot-by-set";
 const WITHOUT_SUPPLIER = "without-supplier-by-cluster";
+const SHARED = "shared-snapshots";
 const BY_NAMESPACE = "by-namespace";
 const indexByNamespace = ({ metadata }: KubeObject) => [metadata.namespace ?? ""];
 
@@ -44,7 +45,10 @@ export function addIndexes(informers: {
     const onCluster = listReferences(release.status).filter(({ clusterNamespace }) => clusterNamespace);
     return onCluster.some(({ version }) => isVacant(version)) ? [clusterKey(release)] : [];
   });
-  informers.repositories.addIndex(BY_LABEL, (repository) => [owningSetKey(repository) ?? []].flat());
+  informers.repositories.addIndex(
+    BY_LABEL,
+    (one) => isSharedSnapshot(one) ? [SHARED] : [owningSetKey(one) ?? []].flat(),
+  );
   informers.repositories.addIndex(BY_OWNER, ({ metadata }) => [metadata.annotations?.[SNAPSHOT_OWNER] ?? []].flat());
   informers.clusters.addIndex(BY_NAMESPACE, indexByNamespace);
   // A set is listed in each namespace whose objects it uses. It also polls, which covers overrides.
@@ -74,12 +78,16 @@ export function listRepositoryReleases(releases: Informer<Release>, key: string)
   return releases.byIndex(BY_REPOSITORY, key);
 }
 
-/** Lists the GitRepositories that a set has created, in any namespace. */
+export function listSharedSnapshots(repositories: Informer<GitRepository>): GitRepository[] {
+  return repositories.byIndex(BY_LABEL, SHARED);
+}
+
+/** Lists the snapshots that belong to this set alone, in any namespace. */
 export function listSnapshots(repositories: Informer<GitRepository>, set: ReleaseSet): GitRepository[] {
   const { namespace, name } = set.metadata;
   return [
     ...repositories.byIndex(BY_LABEL, `${namespace}/${setLabel(name)}`),
-    ...listSharedSnapshots(repositories, keyOf(set)),
+    ...listForeignSnapshots(repositories, keyOf(set)),
   ];
 }
 
@@ -93,12 +101,12 @@ export function listAbandonedSnapshots(
   const own = releases.byIndex(BY_SET, label).length > 0 ? [] : repositories.byIndex(BY_LABEL, label);
   return [
     ...own.filter(({ metadata }) => metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]),
-    ...listSharedSnapshots(repositories, setKey),
+    ...listForeignSnapshots(repositories, setKey),
   ];
 }
 
 /** Lists a set's snapshots in other namespaces. */
-function listSharedSnapshots(repositories: Informer<GitRepository>, setKey: string): GitRepository[] {
+function listForeignSnapshots(repositories: Informer<GitRepository>, setKey: string): GitRepository[] {
   return repositories.byIndex(BY_OWNER, setKey);
 }
 

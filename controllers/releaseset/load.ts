@@ -11,6 +11,7 @@ import { InputReader } from "./revisions/current_inputs.ts";
 import { InputDifferences } from "./revisions/differences.ts";
 import { RollbackComparisons } from "./revisions/rollback_comparisons.ts";
 import { type Revisions, RevisionStore } from "./revisions/store.ts";
+import type { SharedSnapshots } from "./sources/shared_snapshots.ts";
 import { type FetchedSyncRequest, readSyncRequest } from "./sync_request.ts";
 import { WorkloadPreviews } from "./workload_previews.ts";
 import { ReleaseWriter } from "./writes.ts";
@@ -52,13 +53,18 @@ export async function load(deps: SetDeps, cache: SetCache, set: ReleaseSet, sign
     .filter((cluster) => !cluster.metadata.deletionTimestamp && selectsCluster(set.spec.clusters, cluster))
     .sort((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
   const sync = readSyncRequest(deps, set, () => listMembers(deps.releases, set));
-  return { set, cache, selected, sync, revisions: await cache.store.load(set, signal), now, signal };
+  const { uses } = cache.inputs.sourceCache;
+  uses.startLoading(set);
+  const revisions = await cache.store.load(set, signal);
+  uses.cover(set, [...revisions.loaded.values()].map(({ pins }) => pins));
+  uses.newest = revisions.loaded.get(revisions.progress.revisions[0]?.revision ?? "")?.pins;
+  return { set, cache, selected, sync, revisions, now, signal };
 }
 
 export class SetCaches {
   readonly #caches = new Map<string, SetCache>();
 
-  constructor(private readonly deps: SetDeps) {}
+  constructor(private readonly deps: SetDeps, private readonly snapshots: SharedSnapshots) {}
 
   get(key: string, set: ReleaseSet): SetCache {
     const { uid = "" } = set.metadata;
@@ -71,7 +77,7 @@ export class SetCaches {
       uid,
       clusterNamespace,
       store,
-      inputs: new InputReader(set),
+      inputs: new InputReader(set, this.snapshots.add(key)),
       writer: new ReleaseWriter(this.deps),
       previews: new InstallPreviews(this.deps, key),
       workloads: new WorkloadPreviews(this.deps.previewRenderer, key),
@@ -94,5 +100,6 @@ export class SetCaches {
     this.#caches.get(key)?.workloads.deleteUnused();
     this.#caches.get(key)?.rollbacks.close();
     this.#caches.delete(key);
+    this.snapshots.forget(key);
   }
 }

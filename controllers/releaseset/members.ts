@@ -26,7 +26,7 @@ import { CHANGE_REASON, CHANGED_BY, CHANGES } from "../../shared/api/history/mod
 import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import { snapshotLabel } from "../../shared/releaseset/names.ts";
+import { SHARED_LABEL, snapshotLabel } from "../../shared/releaseset/names.ts";
 
 const MANAGER = "convoy-releaseset";
 /** A resourceVersion that no object has. An apply with it creates the object, or fails with 409 if it exists. */
@@ -130,6 +130,8 @@ interface SetObject {
   /** @default the set's namespace */
   namespace?: string;
   labels?: Record<string, string>;
+  /** Whether the object belongs to all sets of the namespace. */
+  isShared?: boolean;
   annotations: Record<string, string>;
   spec: unknown;
   live: KubeObject | undefined;
@@ -139,7 +141,7 @@ interface SetObject {
 export async function applySetObject<T extends KubeObject>(
   client: KubeClient,
   resource: Resource,
-  { set, name, namespace = set.metadata.namespace ?? "", labels, annotations, spec, live }: SetObject,
+  { set, name, namespace = set.metadata.namespace ?? "", labels, isShared, annotations, spec, live }: SetObject,
   signal: AbortSignal,
 ): Promise<T> {
   const { uid, resourceVersion = CREATE_ONLY_VERSION } = live?.metadata ?? {};
@@ -149,7 +151,7 @@ export async function applySetObject<T extends KubeObject>(
     // The precondition protects a concurrent edit, such as a user removing the Release from the set.
     resourceVersion,
     ...(uid === undefined ? {} : { uid }),
-    labels: { ...labels, [RELEASE_SET]: snapshotLabel(set, namespace) },
+    labels: { ...labels, [RELEASE_SET]: isShared ? SHARED_LABEL : snapshotLabel(set, namespace) },
     annotations,
   };
   const body = { apiVersion: API_VERSION, kind: resource.kind, metadata, spec };

@@ -1,6 +1,6 @@
 /** The steps of one reconcile of a ReleaseSet, in order. @module */
 import { SetOrder } from "../../shared/releaseset/order/mod.ts";
-import { type GitRepository, pendingSetFetch, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
+import { pendingSetFetch, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
@@ -9,7 +9,7 @@ import type { SetDeps } from "./deps.ts";
 import { execute } from "./execute.ts";
 import { findIdleDeadline } from "./idle/idle_deadline.ts";
 import { IDLE_MS, type Outcome } from "./idle/idle_sets.ts";
-import { listAbandonedSnapshots, listSnapshots } from "./indexes.ts";
+import { listAbandonedSnapshots, listSharedSnapshots, listSnapshots } from "./indexes.ts";
 import { load, type Pass, SetCaches } from "./load.ts";
 import { StepCycles } from "./observe/step_cycles.ts";
 import { report, writeStatus } from "./report.ts";
@@ -18,6 +18,7 @@ import type { InputWait } from "./revisions/current_inputs.ts";
 import { deleteAbandonedSnapshots } from "./sources/delete_unused_pins.ts";
 import { hasUnlistedImage } from "./sources/images.ts";
 import { deleteAbandonedReferences } from "./sources/reference_store.ts";
+import { SharedSnapshots } from "./sources/shared_snapshots.ts";
 import { waitingStatus } from "./status.ts";
 
 /** The requeue delay while updates run. Release status changes trigger no reconcile, so the controller polls its cache. */
@@ -26,6 +27,7 @@ const BUSY_MS = 1_000;
 const MS_PER_BUSY_SET = 20;
 
 export class ReleaseSetReconciler {
+  readonly snapshots: SharedSnapshots;
   readonly #caches: SetCaches;
   readonly #order: SetOrder;
   readonly #cycles: StepCycles;
@@ -33,7 +35,8 @@ export class ReleaseSetReconciler {
   readonly #busy = new Set<string>();
 
   constructor(private readonly deps: SetDeps) {
-    this.#caches = new SetCaches(deps);
+    this.snapshots = new SharedSnapshots(deps);
+    this.#caches = new SetCaches(deps, this.snapshots);
     this.#order = new SetOrder(deps);
     this.#cycles = new StepCycles(deps, this.#order);
   }
@@ -45,7 +48,7 @@ export class ReleaseSetReconciler {
     if (!cached || cached.metadata.deletionTimestamp) return await this.#forget(key, signal);
     const set = deps.writeCache.newest(cached);
     const informers = [deps.releases, deps.clusters, deps.grants, deps.repositories, ...Object.values(deps.registries)];
-    if (awaitsRestore(set, informers, listSnapshots(deps.repositories, set))) {
+    if (awaitsRestore(set, informers, deps.repositories)) {
       const message = "Restored from a backup; waiting for the sources to be fetched";
       return await this.#wait(set, { reason: "WaitingForSource", message }, RELIST_POLL_MS, signal);
     }
@@ -112,11 +115,13 @@ export class ReleaseSetReconciler {
  * fetched. The set would otherwise replace a snapshot that has no artifact yet, which starts a rollout.
  */
 function awaitsRestore(
-  { status }: ReleaseSet,
+  set: ReleaseSet,
   informers: Parameters<typeof haveRelisted>[0],
-  snapshots: readonly GitRepository[],
+  repositories: SetDeps["repositories"],
 ): boolean {
+  const { metadata: { namespace }, status } = set;
   if (status?.restoreRevision === undefined) return false;
+  const shared = listSharedSnapshots(repositories).filter(({ metadata }) => metadata.namespace === namespace);
   return !haveRelisted(informers, status.restoreRevision) ||
-    snapshots.some((r) => !r.status?.conditions);
+    [...listSnapshots(repositories, set), ...shared].some((r) => !r.status?.conditions);
 }

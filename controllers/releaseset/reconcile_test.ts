@@ -457,7 +457,7 @@ Deno.test("ReleaseSet: pinning in place skips a drifted Release only while it wo
   await fixture.runReconciles();
   await fixture.fetch();
   await fixture.runReconciles(2);
-  assert.match((await fixture.release("a")).spec.source.git!.repository, /^web-apps-/);
+  assert.match((await fixture.release("a")).spec.source.git!.repository, /^apps-\w{12}$/);
   assert.equal((await fixture.release("b")).metadata.generation, 1);
   assert.deepEqual((await fixture.read()).status?.problems?.map((p) => [p.cluster, p.reason]), [[
     "b",
@@ -467,5 +467,5 @@ Deno.test("ReleaseSet: pinning in place skips a drifted Release only while it wo
   const status = { ...drifted.status, appliedSettings: "digest" };
   await fixture.client.update(RELEASES, { ...drifted, status }, { subresource: "status" });
   await fixture.runReconciles(2);
-  assert.match((await fixture.release("b")).spec.source.git!.repository, /^web-apps-/);
+  assert.match((await fixture.release("b")).spec.source.git!.repository, /^apps-\w{12}$/);
 });

@@ -1,5 +1,5 @@
 /** Generates the names and labels of a set's objects. @module */
-import { RELEASE_SET } from "../api/mod.ts";
+import { ORIGINAL_REPOSITORY_ANNOTATION, RELEASE_SET } from "../api/mod.ts";
 import type { KubeObject } from "../kube/client/mod.ts";
 import { releaseName, setLabel, truncateName } from "../hub/mod.ts";
 
@@ -7,6 +7,13 @@ export { releaseName, setLabel, truncateName };
 
 /** Annotation of a snapshot in another namespace: the `namespace/name` of its set. */
 export const SNAPSHOT_OWNER = "convoy.kumodo.io/of-release-set";
+
+/** The value of the set label on a snapshot that all sets of its namespace may use. */
+export const SHARED_LABEL = "";
+
+export function isSharedSnapshot({ metadata: { labels, annotations } }: KubeObject): boolean {
+  return labels?.[RELEASE_SET] === SHARED_LABEL && annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] !== undefined;
+}
 
 /** Identifies a Release within its set. */
 export function memberKey(cluster: string, item: string | undefined): string {

@@ -14,6 +14,7 @@ import { deleteRender, putRender, tryGetRender } from "../../../shared/render/pi
 import type { SetDeps } from "../deps.ts";
 import { listSnapshots } from "../indexes.ts";
 import { recordSnapshot, restoreSnapshot, type SnapshotRecord } from "../sources/commits.ts";
+import { findSharedSnapshots } from "../sources/shared_snapshots.ts";
 import { listRequested, selectArchived } from "./retention.ts";
 
 /** An object of the archive's Render. Later versions must keep reading this format. */
@@ -95,8 +96,9 @@ export class RevisionArchive {
   #capture(set: ReleaseSet, renderRef: string, revision: SetRevision | undefined): Omit<Archived, "entry"> | undefined {
     if (!revision) return undefined;
     const values = new Set(revision.pins.values().flatMap((pin) => "value" in pin ? [pin.value] : []));
-    const snapshots = listSnapshots(this.deps.repositories, set).filter(({ metadata }) => values.has(metadata.name))
-      .map(recordSnapshot);
+    const { repositories } = this.deps;
+    const own = listSnapshots(repositories, set).filter(({ metadata }) => values.has(metadata.name));
+    const snapshots = [...own, ...findSharedSnapshots(repositories, set, values)].map(recordSnapshot);
     if (snapshots.includes(undefined)) return undefined;
     const references = [...values].filter((value) => value.startsWith("sha256-"));
     return { renderRef, snapshots: snapshots as SnapshotRecord[], references };

@@ -18,6 +18,7 @@ import {
 import type { SetDeps } from "../deps.ts";
 import { describeChild } from "../sources/parent.ts";
 import { resolveSources } from "../sources/resolve_sources.ts";
+import type { SnapshotUses } from "../sources/shared_snapshots.ts";
 import { SourceCache } from "../sources/source_cache.ts";
 
 /** How long the ConfigMaps that overrides reference are cached, unless a sync is requested. */
@@ -58,8 +59,8 @@ export class InputReader {
   readonly #cache = new ResolutionCache();
   #hub: { at: number; basis: string; view: HubView } | undefined;
 
-  constructor(set: ReleaseSet) {
-    this.sourceCache = new SourceCache(set);
+  constructor(set: ReleaseSet, uses: SnapshotUses) {
+    this.sourceCache = new SourceCache(set, uses);
   }
 
   /** @param selected the Clusters that `spec.clusters` selects */

@@ -3,6 +3,9 @@
  * snapshot: a copy of the followed GitRepository that is fixed at that commit. It is in the same namespace as the
  * original, whose stored files it gets and whose Secrets it references. A remote base that has moved also leads to a new snapshot.
  *
+ * The sets of the original's namespace share the snapshot of a commit. Those with dependencies have their own, because
+ * the dependencies are part of a snapshot, and so have those of pull requests.
+ *
  * @module
  */
 import {
@@ -38,9 +41,11 @@ import {
   valuesPinKey,
 } from "../../../shared/releaseset/resolve/mod.ts";
 import { listSnapshots } from "../indexes.ts";
-import { SNAPSHOT_OWNER, truncateName } from "../../../shared/releaseset/names.ts";
+import { isSharedSnapshot, SNAPSHOT_OWNER, truncateName } from "../../../shared/releaseset/names.ts";
 import { applySetObject } from "../members.ts";
+import { hasDependencies } from "./dependencies.ts";
 import { listMovedRemotes, readsMovedRemote } from "./moved_remotes.ts";
+import { findSharedSnapshots, getRemaining } from "./shared_snapshots.ts";
 import type { PinDeps } from "./types.ts";
 import { sha256, sortByKey } from "../../../shared/hub/mod.ts";
 
@@ -52,6 +57,9 @@ import { sha256, sortByKey } from "../../../shared/hub/mod.ts";
 const BASELINE = "convoy.kumodo.io/baseline-commit";
 /** Limits each list in `status.reads`, in characters. */
 const MAX_READS_LENGTH = 4_096;
+
+/** The versions of followed repositories for which a set has created the shared snapshot. A cache shows it only later. */
+const sharedVersions = new WeakSet<GitRepository>();
 
 /**
  * Pins each Git source to a snapshot that has the files of the followed commit, and creates missing snapshots.
@@ -69,16 +77,23 @@ export async function resolveCommits(
 ): Promise<ResolvedSources> {
   // Releases with the same pin can still read different files, for example from other Jsonnet libraries.
   const readers = Map.groupBy(all, pinKey);
+  const { uses } = sourceCache;
   // Oldest first, so that a Release whose files did not change keeps its snapshot.
-  const snapshots = listSnapshots(repositories, set).sort((a, b) => creationOrderKey(a) < creationOrderKey(b) ? -1 : 1);
+  const snapshots = [...listSnapshots(repositories, set), ...findSharedSnapshots(repositories, set, uses.names)].sort((
+    a,
+    b,
+  ) => creationOrderKey(a) < creationOrderKey(b) ? -1 : 1);
   const snapshotsByKey = new Map(snapshots.map((snapshot) => [keyOf(snapshot), snapshot]));
   const snapshotsByOriginal = Map.groupBy(
     snapshots,
     ({ metadata }) => `${metadata.namespace}/${metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]}`,
   );
+  // Each repository is read once, so that all decisions are about the same commit.
+  const versions = new Map<string, GitRepository | undefined>();
   const followed = {
     get(key: string): GitRepository | undefined {
-      return snapshotsByKey.has(key) ? undefined : repositories.get(key);
+      const snapshot = snapshotsByKey.get(key);
+      return snapshot && !isSharedSnapshot(snapshot) ? undefined : versions.getOrInsert(key, repositories.get(key));
     },
   };
   const findFollowed = (namespace: string | undefined, name: string): GitRepository | string =>
@@ -87,6 +102,14 @@ export async function resolveCommits(
       namespace: namespace ?? set.metadata.namespace ?? "",
       name,
     });
+  const dependents = new Map<string, true | ArtifactError>();
+  for (const [key, { spec: { source: { git, namespace } } }] of set.spec.items?.pullRequests ? [] : contents) {
+    const source = git && findFollowed(namespace, git.repository);
+    const artifact = typeof source === "object" && source.status?.artifact;
+    const found = artifact && await hasDependencies(artifacts, artifact, readers.get(key) ?? []).catch(asArtifactError);
+    if (found) dependents.set(key, found);
+  }
+  const mayShare = !set.spec.items?.pullRequests && dependents.size === 0;
   const sources = new Map<string, ResolvedSources["sources"][number]>();
   const pins = new Map<string, SourcePin | SourceProblem>();
   const result = { pins };
@@ -95,16 +118,23 @@ export async function resolveCommits(
   const paths = new Map<string, string[]>();
   /** Creates the snapshot of a commit unless it exists. The head of a pull request keeps its first one. */
   const request = async (source: GitRepository, commit: string, isHead = false): Promise<RequestedSnapshot> => {
-    const candidates = snapshotsByOriginal.get(keyOf(source)) ?? [];
-    const existing = candidates.find((r) =>
+    const candidates = (snapshotsByOriginal.get(keyOf(source)) ?? []).filter((one) => !isSharedSnapshot(one));
+    const { namespace } = source.metadata;
+    const own = candidates.find((r) =>
       r.spec.ref?.commit === commit && hasSameFiles(r, source) && (isHead || listMovedRemotes(r, source).length === 0)
     );
-    const name = existing?.metadata.name ?? chooseSnapshotName(set, source, commit, candidates);
-    const id = `${keyOf(source)} ${commit}`;
-    if (!existing && !requested.has(id) && await writeSnapshot(client, set, source, commit, name, undefined, signal)) {
-      isBrief = true;
+    const isShared = !own && mayShare && namespace === set.metadata.namespace;
+    const name = own?.metadata.name ??
+      (isShared ? nameSharedSnapshot(source, commit) : chooseSnapshotName(set, source, commit, candidates));
+    const existing = isShared ? getRemaining(repositories, `${namespace}/${name}`) : own;
+    const joins = isShared && !uses.names.has(name);
+    if (isShared) uses.names.add(name);
+    if (joins && !existing?.status?.conditions) isBrief = true;
+    if (!existing && !requested.has(`${namespace}/${name}`) && !(joins && sharedVersions.has(source))) {
+      if (isShared) sharedVersions.add(source);
+      if (await writeSnapshot(client, set, source, commit, name, undefined, signal)) isBrief = true;
     }
-    requested.add(id);
+    requested.add(`${namespace}/${name}`);
     return { name, existing, waiting: `Waiting for GitRepository ${source.metadata.name} at ${commit.slice(0, 12)}` };
   };
 
@@ -159,7 +189,10 @@ export async function resolveCommits(
       ...(namespace && { namespace }),
       revision,
     });
-    const digest = await computeDigest(source).catch(asArtifactError);
+    const isDependent = dependents.get(key);
+    const digest = isDependent instanceof ArtifactError
+      ? isDependent
+      : await computeDigest(source).catch(asArtifactError);
     if (digest instanceof ArtifactError) {
       block(digest.message);
       continue;
@@ -177,7 +210,7 @@ export async function resolveCommits(
     const isFixed = source.spec.ref?.commit !== undefined;
     const findMatch = async (among: readonly GitRepository[]): Promise<GitRepository | undefined> => {
       for (const snapshot of among) {
-        if (!snapshot.status?.artifact) continue;
+        if (!snapshot.status?.artifact || (isDependent && isSharedSnapshot(snapshot))) continue;
         const isBaseline = (snapshot.metadata.annotations?.[BASELINE] ?? commit) === commit;
         const valuesFiles = isBaseline && !isFixed && hasSameFiles(snapshot, source) ? [] : undefined;
         const expected = valuesFiles ? await computeDigest(source, valuesFiles) : digest;
@@ -187,17 +220,19 @@ export async function resolveCommits(
     };
     // If each cluster has its own directory, there can be as many snapshots as clusters, so the last match is tried first.
     const last = sourceCache.snapshots.get(key);
-    const known = last?.digest === digest && snapshotsByKey.get(`${source.metadata.namespace}/${last.name}`);
-    const match = await findMatch(known ? [known] : []) ?? await findMatch(candidates);
+    // A shared snapshot that the set has joined since can be older than the pinned one.
+    const pinned = uses.newest?.get(key);
+    const name = last?.digest === digest ? last.name : pinned && "value" in pinned && pinned.value;
+    const known = name && snapshotsByKey.get(`${source.metadata.namespace}/${name}`);
+    let match = await findMatch(known ? [known] : []) ?? await findMatch(candidates);
+    const snapshot = match || isTagUnverified(source) ? undefined : await request(source, commit);
+    if (snapshot?.existing && isSharedSnapshot(snapshot.existing)) match = await findMatch([snapshot.existing]);
     if (match) sourceCache.snapshots.set(key, { digest, name: match.metadata.name });
-    if (isTagUnverified(source)) waitFor(source, `Waiting for ${title} to verify its tag`);
-    else if (match) {
+    if (match && !isTagUnverified(source)) {
       pins.set(key, { value: match.metadata.name, revision, ...(isFixed && { fixedIn: git.repository }) });
-    } else {
-      const snapshot = await request(source, commit);
-      if (content.head) pins.set(key, describeUnfetched(snapshot));
-      else waitFor(snapshot.existing, snapshot.waiting);
-    }
+    } else if (!snapshot) waitFor(source, `Waiting for ${title} to verify its tag`);
+    else if (content.head) pins.set(key, describeUnfetched(snapshot));
+    else waitFor(snapshot.existing, snapshot.waiting);
   }
 
   // Snapshots use the current URL and credentials of the followed repository. Neither can change the files of a commit.
@@ -272,6 +307,14 @@ function chooseSnapshotName(
   return truncateName(`${set.metadata.name}-${from}-${id}`, 253);
 }
 
+function nameSharedSnapshot(source: GitRepository, commit: string): string {
+  const { name } = source.metadata;
+  return truncateName(
+    `${name}-${sha256(`${name}\n${commit}\n${canonicalJson(getFileSpec(source))}`).slice(0, 12)}`,
+    253,
+  );
+}
+
 /** What it takes to create a deleted snapshot again. */
 export interface SnapshotRecord {
   namespace: string;
@@ -297,7 +340,7 @@ export async function restoreSnapshot(
   { namespace, name, original, commit, files }: SnapshotRecord,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const live = repositories.get(`${namespace}/${name}`);
+  const live = getRemaining(repositories, `${namespace}/${name}`);
   if (live) return live.status?.artifact !== undefined || findReadyCondition(live)?.status === "False";
   const source = findUsableSource(listGrants, set, repositories, {
     resource: GIT_REPOSITORIES,
@@ -331,9 +374,11 @@ async function writeSnapshot(
     [BASELINE]: baseline,
     ...(namespace !== set.metadata.namespace && { [SNAPSHOT_OWNER]: keyOf(set) }),
   };
+  const isShared = live ? isSharedSnapshot(live) : name === nameSharedSnapshot(source, commit);
+  const object = { set, name, namespace, isShared, annotations, spec, live };
   // A conflict means that the cache is stale. Its update triggers another reconcile.
   return await ignoreReasons(
-    applySetObject<GitRepository>(client, GIT_REPOSITORIES, { set, name, namespace, annotations, spec, live }, signal),
+    applySetObject<GitRepository>(client, GIT_REPOSITORIES, object, signal),
     "Conflict",
   );
 }

@@ -12,13 +12,14 @@ import {
 import { setLabel } from "../../../shared/hub/mod.ts";
 import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { inParallel } from "../../../shared/base/runtime/mod.ts";
-import type { SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
+import { listPinnedValues, type SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
 import { listMembers, listRepositoryReleases, listSnapshots } from "../indexes.ts";
 import { deleteIfUnchanged } from "../members.ts";
 import type { PinDeps } from "./types.ts";
 
 /**
- * Deletes the set's Git snapshots and stored references that neither a retained pin nor a Release refers to.
+ * Deletes the set's Git snapshots and stored references that neither a retained pin nor a Release refers to. It only
+ * releases shared snapshots.
  * @param retained the pins of every retained revision, and the current ones
  * @param archived the stored references of the archived revisions
  */
@@ -29,9 +30,9 @@ export async function deleteUnusedPins(
   signal: AbortSignal,
   archived: readonly string[] = [],
 ): Promise<void> {
-  const { client, repositories, releases, sourceCache: { references, inPlace } } = deps;
-  const pins = [...retained, ...inPlace ? [inPlace.pins] : []].flatMap((all) => [...all.values()]);
-  const pinned = new Set([...pins.flatMap((pin) => "value" in pin ? pin.value : pin.snapshot ?? []), ...archived]);
+  const { client, repositories, releases, sourceCache: { references, inPlace, uses } } = deps;
+  const pinned = new Set([...[...retained, ...inPlace ? [inPlace.pins] : []].flatMap(listPinnedValues), ...archived]);
+  uses.retain(set, pinned);
   const snapshots = listSnapshots(repositories, set).filter((snapshot) =>
     !pinned.has(snapshot.metadata.name) && listRepositoryReleases(releases, keyOf(snapshot)).length === 0
   );

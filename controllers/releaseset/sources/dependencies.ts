@@ -48,6 +48,26 @@ interface DependencyPins extends Pick<ResolvedSources, "pins" | "waiting"> {
 
 const caches = new WeakMap<InputStore, MissingDependencyCache>();
 
+function getCache(artifacts: InputStore): MissingDependencyCache {
+  return caches.getOrInsertComputed(artifacts, () => new MissingDependencyCache(artifacts));
+}
+
+/** Whether one of the Releases of a Git source declares dependencies in this artifact. @throws ArtifactError */
+export async function hasDependencies(
+  artifacts: InputStore,
+  artifact: ArtifactRef,
+  contents: readonly ReleaseContent[],
+): Promise<boolean> {
+  for (const { spec: { source, render } } of new Map(contents.map((one) => [dependenciesPinKey(one), one])).values()) {
+    const location = { artifact, path: source.git!.path };
+    const found = await findDependencies(getCache(artifacts), location, render, () => []).catch((error) => {
+      if (!(error instanceof RenderError)) throw error;
+    });
+    if (found && found.subcharts.length + found.remotes.length > 0) return true;
+  }
+  return false;
+}
+
 /**
  * Pins the dependencies of each Release to a digest of their fetched content.
  * @param sourcePins the pins of the sources that contain the charts and kustomizations
@@ -58,7 +78,7 @@ export async function pinDependencies(
   contents: readonly ReleaseContent[],
   sourcePins: SourcePins,
 ): Promise<DependencyPins> {
-  const cache = caches.getOrInsertComputed(deps.artifacts, () => new MissingDependencyCache(deps.artifacts));
+  const cache = getCache(deps.artifacts);
   const pins = new Map<string, SourcePin | SourceProblem>();
   const result: DependencyPins & { pins: typeof pins } = { pins, artifacts: [] };
   for (const [key, content] of new Map(contents.map((content) => [dependenciesPinKey(content), content]))) {

@@ -3,6 +3,7 @@ import type { PinnedArtifact, ReleaseSet } from "../../../shared/api/mod.ts";
 import type { ResolvedReleaseSet, ResolvedRevision, SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
 import { ReferenceStore } from "./reference_store.ts";
 import { type DataObjects, ReferencedObjects } from "./referenced_objects.ts";
+import type { SnapshotUses } from "./shared_snapshots.ts";
 
 export class SourceCache {
   readonly references: ReferenceStore;
@@ -22,7 +23,7 @@ export class SourceCache {
   inPlace: { pins: SourcePins; artifacts: readonly PinnedArtifact[] } | undefined;
   readonly inPlaceObjects: ReferencedObjects = new ReferencedObjects();
 
-  constructor({ metadata: { namespace = "", name } }: ReleaseSet) {
+  constructor({ metadata: { namespace = "", name } }: ReleaseSet, readonly uses: SnapshotUses) {
     this.references = new ReferenceStore(namespace, name);
   }
 }

@@ -15,6 +15,7 @@ import type { Enqueue, EventRecorder } from "../../../shared/kube/controller/mod
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { MissingDependencyCache } from "../../../shared/render/pipeline/mod.ts";
+import { isSharedSnapshot } from "../../../shared/releaseset/names.ts";
 import type { Role, RoleContext } from "../../../shared/role/mod.ts";
 import {
   cleanWorkDir,
@@ -33,6 +34,8 @@ import { runRoleController } from "../../common/mod.ts";
 
 const BY_NAMESPACE = "source-by-namespace";
 const BY_ORIGINAL = "source-by-original";
+/** Many Releases move to a shared snapshot at once. Their sets have found that they have no dependencies. */
+const SHARED_SNAPSHOT_DELAY_MS = 5_000;
 
 /** Extends a source role so that it also fetches what the charts and kustomizations in its sources reference. */
 export function withDependencies(role: SourceRole, kind: SourceKind): Role {
@@ -105,8 +108,12 @@ async function fetchDependencies(
       reconcile: (key) => withHostLimit(options.namespaceLimits, key, () => reconciler.reconcile(key)),
       addHandlers(queue) {
         enqueue = queue;
+        const addLocation = (key: string): void => {
+          const source = sources.get(key);
+          queue.addAfter(key, source && isSharedSnapshot(source) ? SHARED_SNAPSHOT_DELAY_MS : 0);
+        };
         return [
-          locations.watch(queue),
+          locations.watch({ ...queue, add: addLocation }),
           grants.watch(queue),
           watchFetchRequests(sources, queue),
           watchArtifacts(sources, queue),

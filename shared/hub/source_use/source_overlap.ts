@@ -11,6 +11,7 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
   parseCommit,
   type Release,
+  RELEASE_SET,
   requestedArtifact,
   sourceObjectKey,
 } from "../../api/mod.ts";
@@ -32,12 +33,19 @@ export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): Sour
   if (a.spec.source.chart || b.spec.source.chart || getEnvironment(a) !== getEnvironment(b)) return undefined;
   const [own, other] = [a, b].map(({ spec }) => followedArtifact(spec));
   if (own?.name !== other?.name || own?.reference !== other?.reference) return undefined;
-  if (sourceKey(a) === sourceKey(b)) {
+  if (usesSameObject(a, b, sources)) {
     return a.spec.source.oci?.resolved || b.spec.source.oci?.resolved ? "ref" : "object";
   }
   const [one, two] = [a, b].map((release) => getSourceObject(sources, release));
   if (!one || !two || !isSameRemote(one.spec.url, two.spec.url)) return undefined;
   return followsSameRef(getOriginal(a, sources) ?? one, getOriginal(b, sources) ?? two) ? "ref" : "remote";
+}
+
+/** Whether two Releases use the same source object. Sets that share a snapshot do not count, because each moves on separately. */
+export function usesSameObject(a: Release, b: Release, sources: SourceDeps): boolean {
+  if (sourceKey(a) !== sourceKey(b)) return false;
+  return a.metadata.labels?.[RELEASE_SET] === b.metadata.labels?.[RELEASE_SET] ||
+    !getRepository(a, sources)?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
 }
 
 /** Whether the sources of two Releases get the same revisions. */

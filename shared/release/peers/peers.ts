@@ -17,9 +17,9 @@ import {
   isPartial,
   isSameRevision,
   type SourceDeps,
-  sourceKey,
   type SourceOverlap,
   sourceOverlap,
+  usesSameObject,
 } from "../../hub/source_use/mod.ts";
 import {
   findHeadArtifact,
@@ -334,7 +334,7 @@ export class PeerReleases {
     const { releases, sources } = this.deps;
     const lags = (own: Input, theirs: Input): boolean => {
       if (!getsSameRevisions(sources, getFollowed(sources, own.use), getFollowed(sources, theirs.use))) return false;
-      const commit = own.use.spec.source.git && sourceKey(own.use) === sourceKey(theirs.use) && own.read(rendered);
+      const commit = own.use.spec.source.git && usesSameObject(own.use, theirs.use, sources) && own.read(rendered);
       if (commit) return !matchesRevision(theirs.applied, commit);
       // A set or an image policy can select another revision for each. Revisions have no order, so only the newest counts.
       const source = getSourceObject(sources, theirs.use);

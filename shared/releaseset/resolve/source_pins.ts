@@ -48,6 +48,11 @@ export interface SourceProblem {
 /** Pins by the keys of {@link listPinKeys}. */
 export type SourcePins = ReadonlyMap<string, SourcePin | SourceProblem>;
 
+/** Lists the values of the pins, and the snapshots that are being fetched for them. */
+export function listPinnedValues(pins: SourcePins): string[] {
+  return [...pins.values()].flatMap((pin) => "value" in pin ? pin.value : pin.snapshot ?? []);
+}
+
 export interface ResolvedSources {
   pins: SourcePins;
   /** The value of `status.sources`. */

@@ -60,7 +60,7 @@ Deno.test("the overviews name the waiting revision, follow the order of promotio
   const { items } = await system.client.list(GIT_REPOSITORIES, { namespace: NS });
   assert.ok(items.length > 1);
   assert.match(await convoy("get gitrepositories"), /^NAME.*\napps .*$/);
-  assert.match(await convoy("get gitrepositories -l convoy.kumodo.io/release-set=web"), /^NAME.*\n\S+ .*\n\S+ /);
+  assert.match(await convoy("get gitrepositories -l convoy.kumodo.io/release-set"), /^NAME.*\n\S+ .*\n\S+ /);
 
   await openSection(page, "Fleet");
   await page.getByRole("link", { name: "web-staging:" }).click();

@@ -68,7 +68,7 @@ for (const [format, files] of Object.entries(FORMATS)) {
       assert.doesNotMatch(await team.run("get releasesets"), /Failing/);
       assert.match(await team.rollBackAnyway("web --step prod", "--dry-run"), /^\+ +- image: web:1/m);
       assert.match(await fleet.output("status"), /1 ReleaseSet: web\n {2}Next: convoy status releaseset\/web/);
-      assert.doesNotMatch(await fleet.output("status"), /GitRepositories|GitRepository web-apps-/);
+      assert.doesNotMatch(await fleet.output("status"), /GitRepositories|GitRepository apps-/);
       await team.follow("rollback");
       await team.run(`wait web-c2`);
       await team.expect("2 1");

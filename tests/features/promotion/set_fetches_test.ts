@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { ChildProcess } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { API_VERSION, GIT_REPOSITORIES, RELEASE_SETS } from "../../../shared/api/mod.ts";
+import { API_VERSION, GIT_REPOSITORIES, RELEASE_SET, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import type { TransportRequest } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
@@ -50,6 +50,40 @@ testFleet("stored commits are promoted without the Git host, also after a restar
   for (const name of NAMES) await fleet.approve(name);
   await fleet.expect(all("2 2"));
   assert.equal(requested(fleet).length, before);
+});
+
+testFleet("a copy that sets share stays until the last of them has no use for it", atVersion("1"), async (fleet) => {
+  const { client } = fleet.convoy;
+  const countCopies = async (): Promise<number> =>
+    (await client.list(GIT_REPOSITORIES, { labelSelector: RELEASE_SET })).items.length;
+  const remove = async (name: string): Promise<void> => {
+    await client.delete(RELEASE_SETS, { namespace: NS, name });
+    await client.delete(RELEASES, { namespace: NS, name: `${name}-c1` });
+    await fleet.run(10);
+  };
+  const names = ["a", "b"];
+  for (const name of names) await fleet.applySet(name, inGit(name), { clusters: { names: ["c1"] } });
+  await fleet.expect({ a: "1 -", b: "1 -" }, 3);
+  await fleet.commit(atVersion("2"));
+  await fleet.expect({ a: "2 -", b: "2 -" }, 3);
+  assert.equal(await countCopies(), 2);
+
+  // Only the stored revision of b names the first copy now.
+  await remove("a");
+  fleet.platform.sources.setDown!(true);
+  await restart(fleet);
+  await fleet.run(30);
+  assert.equal(await countCopies(), 2);
+  await fleet.cli("rollback", "releaseset/b", "--revision", (await fleet.getSet("b")).status!.revisions![1]!.revision);
+  await fleet.expect({ b: "1 -" });
+
+  // The Release of a deleted set keeps its copy.
+  await client.delete(RELEASE_SETS, { namespace: NS, name: "b" });
+  await fleet.run(10);
+  assert.equal(await countCopies(), 1);
+  await client.delete(RELEASES, { namespace: NS, name: "b-c1" });
+  await fleet.run(10);
+  assert.equal(await countCopies(), 0);
 });
 
 testFleet("a lost commit is fetched once for all sets", atVersion("1"), async (fleet) => {
@@ -105,7 +139,12 @@ Deno.test({
     await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
     await fleet.run(5);
     for (const name of NAMES) await fleet.applySet(name, inGit(name), { clusters: { names: ["c1"] } });
-    const perRevision = { "PUT releasesets/status set": 6, "PATCH releases/status drift": 3, "POST renders set": 3 };
+    const perRevision = {
+      "PUT releasesets/status set": 6,
+      "PATCH releases/status drift": 3,
+      "POST renders set": 3,
+      "PATCH gitrepositories": 1,
+    };
     // The observer reads the Render of each Release.
     await expectCounts("1", { ...perRevision, "POST events set": 3, "GET renders": 3 });
     await fleet.commit(atVersion("2"));

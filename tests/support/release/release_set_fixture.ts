@@ -156,6 +156,7 @@ export class ReleaseSetFixture {
     for (let i = 0; i < n; i++) {
       await this.refreshCache();
       await this.reconcile();
+      await this.#reconciler.snapshots.deleteUnused(new AbortController().signal);
       await this.clock.advance(1000);
     }
   }

@@ -1,0 +1,167 @@
+/**
+ * Tracks which sets use the shared Git snapshots of their namespace, and deletes the unused ones. A set's stored
+ * revisions name the snapshots that it needs, so nothing is deleted until every set of the namespace has loaded them.
+ * @module
+ */
+import {
+  GIT_REPOSITORIES,
+  type GitRepository,
+  listSourceUses,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+  sourceObjectKey,
+} from "../../../shared/api/mod.ts";
+import { inParallel } from "../../../shared/base/runtime/mod.ts";
+import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
+import { isSharedSnapshot } from "../../../shared/releaseset/names.ts";
+import { listPinnedValues, type SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
+import type { SetDeps } from "../deps.ts";
+import { listInNamespace, listMembers, listRepositoryReleases, listSharedSnapshots } from "../indexes.ts";
+import { deleteIfUnchanged } from "../members.ts";
+
+type Deps = Pick<SetDeps, "client" | "releases" | "repositories" | "sets">;
+
+/** The cached snapshots whose deletion has started. No set may begin to use one. */
+const deleted = new WeakSet<GitRepository>();
+
+/** Returns a cached GitRepository, unless it is a shared snapshot that is being deleted. */
+export function getRemaining(repositories: Informer<GitRepository>, key: string): GitRepository | undefined {
+  const repository = repositories.get(key);
+  return repository && !deleted.has(repository) ? repository : undefined;
+}
+
+/** Returns the shared snapshots among the values of pins. */
+export function findSharedSnapshots(
+  repositories: Informer<GitRepository>,
+  { metadata }: ReleaseSet,
+  values: Iterable<string>,
+): GitRepository[] {
+  return [...values].flatMap((name) => getRemaining(repositories, `${metadata.namespace}/${name}`) ?? [])
+    .filter(isSharedSnapshot);
+}
+
+/** The shared snapshots of one set. */
+export class SnapshotUses {
+  /** Their names, among the values of the set's other pins. Add a name before anything else relies on its snapshot. */
+  readonly names: Set<string> = new Set();
+  /** The pins of the newest stored revision. */
+  newest: SourcePins | undefined;
+  /** The Renders of the revisions that `names` covers. It is undefined while the set loads them. */
+  #renders: (string | undefined)[] | undefined;
+
+  constructor(private readonly deps: Deps, private readonly onRelease: (key: string) => void) {}
+
+  /** Stops all deletions in the namespace until {@link cover} is called. */
+  startLoading(set: ReleaseSet): void {
+    this.#renders = undefined;
+    // A set that was created again, or that has lost a Render, continues with the snapshots of its Releases.
+    if (this.names.size === 0) this.#listRead(set).forEach((name) => this.names.add(name));
+  }
+
+  /** Records that `names` has the snapshots of every revision in the status, once these pins are added. */
+  cover({ status }: ReleaseSet, pins: readonly SourcePins[] = []): void {
+    for (const value of pins.flatMap(listPinnedValues)) this.names.add(value);
+    this.#renders = status?.revisions?.map(({ renderRef }) => renderRef) ?? [];
+  }
+
+  covers({ status }: ReleaseSet): boolean {
+    const renders = this.#renders;
+    return !!renders && (status?.revisions ?? []).every(({ renderRef }) => !renderRef || renders.includes(renderRef));
+  }
+
+  /** Releases the snapshots that are not pinned, unless a Release of the set still reads them. */
+  retain(set: ReleaseSet, pinned: ReadonlySet<string>): void {
+    const unpinned = this.names.difference(pinned);
+    if (unpinned.size === 0) return;
+    const unused = unpinned.difference(this.#listRead(set));
+    for (const name of unused) this.names.delete(name);
+    for (const snapshot of findSharedSnapshots(this.deps.repositories, set, unused)) this.onRelease(keyOf(snapshot));
+  }
+
+  #listRead(set: ReleaseSet): Set<string> {
+    const { releases, repositories } = this.deps;
+    const uses = listMembers(releases, set).flatMap(listSourceUses);
+    const names = new Set(uses.flatMap(({ spec }) => spec.source.git?.repository ?? []));
+    return new Set(findSharedSnapshots(repositories, set, names).map(({ metadata }) => metadata.name));
+  }
+}
+
+export class SharedSnapshots {
+  /** Is called when a snapshot may have lost its last set. */
+  onRelease: () => void = () => {};
+  readonly #bySet = new Map<string, SnapshotUses>();
+  /** The keys of the snapshots that an existing set has released since the last deletion. */
+  readonly #released = new Set<string>();
+
+  constructor(private readonly deps: Deps) {}
+
+  /** Starts to track a set. */
+  add(setKey: string): SnapshotUses {
+    const uses = new SnapshotUses(this.deps, (key) => {
+      this.#released.add(key);
+      this.onRelease();
+    });
+    this.#bySet.set(setKey, uses);
+    return uses;
+  }
+
+  forget(setKey: string): void {
+    if (this.#bySet.delete(setKey)) this.onRelease();
+  }
+
+  listUsers({ metadata: { namespace = "", name } }: GitRepository): string[] {
+    return [...this.#bySet].flatMap(([key, { names }]) =>
+      names.has(name) && key.startsWith(`${namespace}/`) ? key : []
+    );
+  }
+
+  /** Returns false if a deletion has to wait for a set. */
+  async deleteUnused(signal: AbortSignal): Promise<boolean> {
+    let isDone = true;
+    for (const namespace of new Set(this.#listUnused().map(({ metadata }) => metadata.namespace!))) {
+      if (!await this.#deleteIn(namespace, signal)) isDone = false;
+    }
+    if (isDone) this.#released.clear();
+    return isDone;
+  }
+
+  async #deleteIn(namespace: string, signal: AbortSignal): Promise<boolean> {
+    const { client, sets } = this.deps;
+    const list = (): GitRepository[] => this.#listUnused().filter(({ metadata }) => metadata.namespace === namespace);
+    const areLoaded = (all: readonly ReleaseSet[]): boolean =>
+      all.every((set) =>
+        set.metadata.namespace !== namespace || set.metadata.deletionTimestamp ||
+        (this.#bySet.get(keyOf(set))?.covers(set) ?? !set.status?.revisions)
+      );
+    if (!areLoaded(listInNamespace(sets, namespace))) return false;
+    // A cache may lag after a restore or a failover. A set that has released a snapshot shows that this one does not.
+    const candidates = new Set(list());
+    const isAbandoned = candidates.values().some((snapshot) => !this.#released.has(keyOf(snapshot)));
+    const releases = isAbandoned ? (await client.list<Release>(RELEASES, { namespace, signal })).items : [];
+    const referenced = new Set(releases.flatMap(listSourceUses).map(sourceObjectKey));
+    if (!areLoaded((await client.list<ReleaseSet>(RELEASE_SETS, { namespace, signal })).items)) return false;
+    // Nothing is awaited between this decision and the mark, so no set can start to use a snapshot in between.
+    const unused = list().filter((snapshot) => candidates.has(snapshot) && !referenced.has(keyOf(snapshot)));
+    for (const snapshot of unused) deleted.add(snapshot);
+    try {
+      await inParallel(unused, (snapshot) => deleteIfUnchanged(client, GIT_REPOSITORIES, snapshot, signal));
+    } catch (error) {
+      // A set could neither use nor create a marked snapshot that still exists.
+      for (const snapshot of unused) deleted.delete(snapshot);
+      throw error;
+    }
+    return true;
+  }
+
+  #listUnused(): GitRepository[] {
+    const { releases, repositories } = this.deps;
+    const used = new Set(
+      this.#bySet.entries().flatMap(([key, { names }]) => names.values().map((name) => `${key.split("/")[0]}/${name}`)),
+    );
+    return listSharedSnapshots(repositories).filter((snapshot) =>
+      !used.has(keyOf(snapshot)) && listRepositoryReleases(releases, keyOf(snapshot)).length === 0
+    );
+  }
+}
