@@ -1,6 +1,6 @@
 /** Determines from a Release's status which inventory entries have been applied. @module */
 import { activeRender, appliedRender, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
-import { isAppliedDespiteRefusal, selectMode } from "../../shared/api/state/mod.ts";
+import { isAppliedDespiteRefusal, isCurrent, selectMode } from "../../shared/api/state/mod.ts";
 import {
   entryId,
   isObserved,
@@ -8,7 +8,6 @@ import {
   monitoredEntries,
   toRenderName,
 } from "../../shared/status/inventory/mod.ts";
-import { hasUnobservedSpec } from "../../shared/status/release/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 
@@ -48,7 +47,7 @@ export function isCheckable(release: Release, entry: ManagedEntry): boolean {
 function isStarted(release: Release, entry: ManagedEntry): boolean {
   if (currentRender(release) !== entry.renderRef && !isObserved(entry)) return false;
   // A spec change that the controller has not observed, such as a new mutation, has not been applied.
-  return !hasUnobservedSpec(release);
+  return release.status?.observedGeneration === undefined || isCurrent(release.status, release);
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   tenantKey,
   watchAccess,
 } from "../../shared/api/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { type Enqueue, findCondition, runController } from "../../shared/kube/controller/mod.ts";
 import { limitRenderCache } from "../../shared/render/pipeline/mod.ts";
@@ -98,6 +99,14 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
         heartbeat.sender.expect(key);
         return schedule.run(key, (changedAt) => reconciler.reconcile(key, changedAt, signal));
       },
+      // A ReleaseSet changes the source for each update. A reconcile before its rollout would only repeat the old result.
+      deferUpdate: (old, { metadata, spec, status }) =>
+        status?.observedGeneration === old.metadata.generation && !metadata.deletionTimestamp &&
+        !equalJson(old.spec.source, spec.source) &&
+        schedule.defer(
+          keyOf(old),
+          () => releases.get(keyOf(old))?.status?.observedGeneration !== old.metadata.generation,
+        ),
       partitionOf: (key) => {
         const release = releases.get(key);
         return release ? tenantKey(release) : "";

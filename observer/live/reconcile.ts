@@ -7,7 +7,6 @@ import type { RoleContext } from "../../shared/role/mod.ts";
 import { entryId, type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
 import {
   type ConditionResult,
-  hasUnobservedSpec,
   selectObserverDelay,
   WRITE_DELAYS_MS,
   WriteFailures,
@@ -169,11 +168,7 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
     const report = await this.observer.report(ctx, results);
     if (typeof report === "number") return { after: report };
     const after = await this.#writeReport(ctx, report);
-    const { release, inventory } = ctx;
-    return {
-      after,
-      awaitsApply: report.awaitsApply || hasUnobservedSpec(release) || awaitsEmptyRender(release, inventory),
-    };
+    return { after, awaitsApply: report.awaitsApply || awaitsEmptyRender(ctx.release, ctx.inventory) };
   }
 
   /** Writes the inventory, and then the condition unless that write is delayed. Returns the requeue delay in ms. */

@@ -4,6 +4,8 @@ import { CachePoller } from "./cache_poller.ts";
 
 /** The longest time for which a change waits for an apply, which may hang or never be recorded. */
 export const APPLY_WAIT_MS = 5_000;
+/** The longest time for which a new spec waits for the Release controller, which can have a backlog or be down. */
+const MAX_DEFERRAL_MS = 30_000;
 
 interface ScheduleOptions {
   clock: Clock;
@@ -48,6 +50,22 @@ export class Schedule {
     const { clock, debounceMs } = this.options;
     const changes = this.#record(key, entries);
     changes.cancelTimer ??= clock.after(debounceMs, () => this.#enqueueIfDue(key, changes));
+  }
+
+  /**
+   * Records a change once `isDue` is true, or after {@link MAX_DEFERRAL_MS}. An earlier reconcile covers it.
+   * Returns false, and does nothing, while the Release is being reconciled.
+   */
+  defer(key: string, isDue: () => boolean): boolean {
+    if (this.#running.has(key)) return false;
+    const { clock, findAwaited } = this.options;
+    const end = clock.monotonic() + MAX_DEFERRAL_MS;
+    this.#poller.set(key, () => {
+      if (!isDue() && clock.monotonic() < end) return false;
+      this.#awaited.set(key, findAwaited(key));
+      return true;
+    });
+    return true;
   }
 
   /**

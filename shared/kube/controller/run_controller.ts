@@ -66,6 +66,8 @@ export interface ControllerOptions<T extends KubeObject> {
   backoff?: BackoffOptions;
   /** An annotation whose changes also trigger a reconcile. Only the Release controller sets this. */
   syncAnnotation?: string;
+  /** Returns true if the caller enqueues this updated object later. */
+  deferUpdate?: (old: T, object: T) => boolean;
   /** Registers additional event sources and returns a function that removes them. */
   sources?: (enqueue: Enqueue) => () => void;
   /** Other informers that must have synced before the first reconcile. */
@@ -102,7 +104,8 @@ export async function runController<T extends KubeObject>(options: ControllerOpt
     onUpdate(old, object) {
       const { uid, deletionTimestamp } = object.metadata;
       if (uid !== old.metadata.uid || (deletionTimestamp && !old.metadata.deletionTimestamp)) cancel(keyOf(object));
-      if (shouldEnqueueOnUpdate(old, object, options.syncAnnotation)) queue.add(keyOf(object));
+      if (!shouldEnqueueOnUpdate(old, object, options.syncAnnotation)) return;
+      if (!options.deferUpdate?.(old, object)) queue.add(keyOf(object));
     },
     onDelete(object, hasMoved) {
       if (!hasMoved) {

@@ -18,7 +18,7 @@ export const WRITE_DELAYS_MS = {
   observerProgress: 3_000,
   /** Progress in the controller's fields. With the observer's write interval and the polls, it is at most 10 s behind. */
   controllerProgress: 5_000,
-  /** A loop's first status for a spec, if it has no new result. An absent or outdated condition already says that. */
+  /** A loop's first status, if it has no result. An absent condition already means that nothing is known. */
   firstStatus: 8_000,
   /** The reset of `Healthy` and `InSync` for a terminating Release. Most deletions finish within this time. */
   deletion: 10_000,
@@ -50,21 +50,10 @@ export function selectObserverDelay(
     if (next.status !== "Unknown" || phase === "Idle") return 0;
     return phase === "Starting" ? WRITE_DELAYS_MS.firstRollout : WRITE_DELAYS_MS.firstStatus;
   }
-  if (!isCurrent(stored, release)) {
-    const isRepeated = stored.status === next.status && stored.reason === next.reason &&
-      stored.message === next.message;
-    const isPremature = isRepeated ? hasUnobservedSpec(release) : stored.reason === "InSync" && next.awaitsApply;
-    return isPremature ? WRITE_DELAYS_MS.firstStatus : 0;
-  }
   const isOnlyProgress = stored.reason === "InSync"
     ? next.awaitsApply
     : stored.reason === "Progressing" && next.reason === "Progressing" && stored.message !== next.message;
-  return isOnlyProgress ? WRITE_DELAYS_MS.observerProgress : 0;
-}
-
-/** Whether the Release controller has yet to record a change of the spec, which usually starts a rollout. */
-export function hasUnobservedSpec(release: Release): boolean {
-  return release.status?.observedGeneration !== undefined && !isCurrent(release.status, release);
+  return isOnlyProgress && isCurrent(stored, release) ? WRITE_DELAYS_MS.observerProgress : 0;
 }
 
 /**
