@@ -14,6 +14,7 @@ import { SourceModules } from "./source_modules.ts";
 export const CLIENT_PROGRAMS: readonly (readonly CommandName[])[] = [
   ["status", "wait"],
   ["history"],
+  ["render"],
   ["tree", "logs"],
   ["get", "events"],
   [
@@ -33,9 +34,6 @@ export const CLIENT_PROGRAMS: readonly (readonly CommandName[])[] = [
     "diff",
   ],
 ];
-
-/** Files whose dynamic imports no client command reaches: the early start of the render engines, and tracing. */
-const OTHER_LOADERS = ["mod.ts", "cli/common/tracing.ts"];
 
 /** Returns the file name of a program's entry point, without the extension. */
 export function getProgramName(commands: readonly CommandName[]): string {
@@ -67,10 +65,12 @@ export async function writeClientPrograms(dir: string): Promise<string[]> {
 
 function createPlugin(commands: readonly CommandName[], modules: SourceModules): Plugin {
   const included = commands.map(findCommandModule);
+  // The commands never reach the dynamic imports of these files, which load tracing and start the render engines.
+  const otherLoaders = ["cli/common/tracing.ts", ...commands.includes("render") ? [] : ["mod.ts"]];
   const isAbsent = (importer: string, path: string): boolean =>
     importer === join(ROOT, "cli/load_commands.ts")
       ? /^\.\/(commands|switch)\//.test(path) && !included.includes(path)
-      : OTHER_LOADERS.some((file) => importer === join(ROOT, file));
+      : otherLoaders.some((file) => importer === join(ROOT, file));
   return {
     name: "client",
     setup({ onResolve, onLoad }): void {
