@@ -51,6 +51,11 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
 
   constructor(private readonly deps: WriterDeps<T>) {}
 
+  /** The number of retained writes. */
+  get size(): number {
+    return this.#written.size;
+  }
+
   /** Returns the cached source, or the result of the last write if the cache is behind. */
   get(key: string): T | undefined {
     const cached = this.deps.get(key);
@@ -87,7 +92,10 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
     next = this.deps.amendStatus?.(source, next) ?? next;
     if (equalJson(next, source.status ?? {})) return false;
     try {
-      const stored = await client.update<T>(resource, { ...source, status: next }, { subresource: "status", signal });
+      const options = { subresource: "status", dropManagedFields: true, signal };
+      const stored = await client.update<T>(resource, { ...source, status: next }, options);
+      // Reading evicts the writes that the cache has received. A source that names a commit is seldom read again.
+      for (const written of this.#written.keys()) this.get(written);
       const replaced = this.#written.get(key)?.replaced ?? new Set();
       const { resourceVersion } = source.metadata;
       if (resourceVersion && resourceVersion !== stored.metadata.resourceVersion) {

@@ -6,6 +6,8 @@ import { startSystem } from "../../../tests/harness/system.ts";
 import { FETCH_REQUESTED_AT, GIT_REPOSITORIES, type GitRepository } from "../../../shared/api/mod.ts";
 import { GitSourceReconciler } from "../gitrepository/reconcile.ts";
 import { DependencyReports } from "./dependency_reports.ts";
+import { SourceStatusWriter } from "./status_writer.ts";
+import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 
 const KEY = { namespace: "default", name: "apps" };
 const chart = (version: string) => [{ name: "db", reference: "*", repository: "https://charts.example", version }];
@@ -65,4 +67,25 @@ Deno.test("the main loop writes dependencies during a fetch, with a lagging cach
   dependencies.report(cached, []);
   await reconcile();
   assert.deepEqual([await summarize(), fetches], [["main@sha1:1", undefined], 2]);
+});
+
+Deno.test("the writer forgets a write that the cache has received, even if that source is never read again", async () => {
+  const cache = new Map<string, GitRepository>();
+  let version = 0;
+  const store = (source: GitRepository) => ({
+    ...source,
+    metadata: { ...source.metadata, resourceVersion: `${++version}` },
+  });
+  const client = { update: async (_: unknown, source: GitRepository) => store(source) } as unknown as KubeClient;
+  const deps = { client, clock: new FakeClock(), resource: GIT_REPOSITORIES, get: (key: string) => cache.get(key) };
+  const writer = new SourceStatusWriter(deps);
+  for (const name of ["a", "b", "c"]) {
+    const source = store({ metadata: { namespace: "default", name } } as GitRepository);
+    cache.set(`default/${name}`, source);
+    await writer.write(source, { observedGeneration: 1 }, undefined, new AbortController().signal);
+    // The cache lags for the first source.
+    if (name !== "a") cache.set(`default/${name}`, store(source));
+  }
+  assert.equal(writer.size, 2);
+  assert.equal(writer.get("default/a")?.status?.observedGeneration, 1);
 });

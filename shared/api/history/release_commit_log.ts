@@ -1,5 +1,4 @@
 /** Derives the rows of a Release's `status.commitLog` from its history. @module */
-import type { ReleaseStatus } from "../kinds/release_status.ts";
 import type { Release } from "../kinds/types.ts";
 import type { Revisions } from "../queries/input_revisions.ts";
 import {
@@ -15,7 +14,7 @@ import { type HistoryEntry, isFailedResult } from "./entries.ts";
 /** The results of older rows no longer change, because the history has dropped their entries. */
 const OPEN_ROWS = 40;
 
-const converted = new WeakMap<ReleaseStatus, readonly Attempt[]>();
+const converted = new WeakMap<Release, readonly Attempt[]>();
 
 /** Returns the commits among the revisions of a Release's inputs. */
 export function listInputCommits({ spec }: Pick<Release, "spec">, revisions: Revisions | undefined): string[] {
@@ -26,7 +25,7 @@ export function listInputCommits({ spec }: Pick<Release, "spec">, revisions: Rev
 export function listAttempts(release: Release): readonly Attempt[] {
   const { status } = release;
   if (status?.commitLog) return parseCommitLog(status.commitLog);
-  return status ? converted.getOrInsertComputed(status, () => convertHistory(release)) : [];
+  return status ? converted.getOrInsertComputed(release, convertHistory) : [];
 }
 
 function convertHistory(release: Release): Attempt[] {

@@ -46,6 +46,7 @@ export class ManagedFieldsPool {
     const known = this.#lists.get(text)?.deref();
     if (known) return known;
     if (text.length > MAX_LENGTH || this.#lists.size >= MAX_LISTS) return undefined;
+    Object.freeze(normalized);
     this.#lists.set(text, new WeakRef(normalized));
     this.#cleanup.register(normalized, text);
     return normalized;

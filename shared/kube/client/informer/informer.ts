@@ -6,6 +6,7 @@ import { deepFreeze } from "./store.ts";
 import { type ReflectorOptions, type ReflectorPosition, runReflector } from "./reflector.ts";
 import { isOlder, keyOf, type KubeObject } from "../types.ts";
 import { startResync } from "./resync.ts";
+import { shareValues } from "./share_values.ts";
 
 export interface InformerOptions<T extends KubeObject> extends ReflectorOptions {
   /** Stops the informer. */
@@ -53,7 +54,7 @@ export function createInformer<T extends KubeObject>(options: InformerOptions<T>
       if (!state.synced) await orAbort(orAbort(firstSync.promise, options.signal), signal);
     },
   };
-  const transform = (object: T): T => options.transform?.(object) ?? object;
+  const transform = (object: T): T => shareValues(options.transform?.(object) ?? object, cache.get(keyOf(object)));
   const freeze = (object: T): T => options.freeze ? deepFreeze(object) : object;
 
   const upsert = (incoming: T, fromList = false) => {

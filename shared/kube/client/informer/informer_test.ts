@@ -24,6 +24,28 @@ Deno.test("informer lists, watches from the list's version and delivers adds, up
   assert.equal(s.informer.get("ns/a")?.metadata.resourceVersion, "101");
 });
 
+Deno.test("informer shares the unchanged parts of an object with its previous version", async () => {
+  using s = await setupSynced();
+  type Parts = KubeObject & { spec: object; status: Record<string, unknown> };
+  const deliver = async (version: string, status: string): Promise<Parts> => {
+    const object = { ...createTestObject("a", version), spec: { ports: [{ port: 80 }] }, status: JSON.parse(status) };
+    s.stream.send(event("MODIFIED", object));
+    await s.clock.advance(0);
+    const cached = s.informer.get("ns/a") as Parts;
+    assert.equal(JSON.stringify(cached.status), status);
+    return cached;
+  };
+  const status = '{"same":[1],"empty":[],"order":{"a":1,"b":2},"fewer":[1,2],"__proto__":{},"gone":{"a":null}}';
+  const first = await deliver("101", status);
+  const second = await deliver(
+    "102",
+    '{"same":[1],"empty":{},"order":{"b":2,"a":1},"fewer":[1],"__proto__":{"a":1},"gone":null}',
+  );
+  assert.equal(second.spec, first.spec);
+  assert.equal(second.status["same"], first.status["same"]);
+  assert.equal(JSON.stringify(first.status), status);
+});
+
 Deno.test("informer paginates a consistent list and falls back to a full list when the continue token expires", async () => {
   using s = setup({ pageSize: 1 });
   const first = await s.script.list();

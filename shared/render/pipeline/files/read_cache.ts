@@ -8,8 +8,8 @@ import { cleanPath, ListedFiles, type SourceFiles } from "./source_files.ts";
 
 type FileStore = Pick<ArtifactStore, "files" | "index">;
 
-/** The paths that were passed to each method of {@link SourceFiles}. */
-type Reads = Record<keyof SourceFiles, Set<string>>;
+/** The paths that were passed to each method of {@link SourceFiles}. Sets would need several times the memory. */
+type Reads = Record<keyof SourceFiles, readonly string[]>;
 
 export interface ReadResult<T> {
   value: T;
@@ -79,10 +79,9 @@ export class ReadCache<T> {
     const files = await listArtifact(this.artifacts, artifact);
     const latest = this.#latest.get(key);
     if (latest && await digestReads(files, latest.reads) === latest.result.digest) return latest.result;
-    const reads: Reads = { file: new Set(), isFolder: new Set(), listFiles: new Set() };
-    const value = await compute(recordReads(files, reads));
+    const { value, reads } = await recordReads(files, compute);
     const result = { value, digest: await digestReads(files, reads), paths: listReadPaths(files, reads) };
-    this.#latest.set(key, { reads, result }, { size: 10 + reads.file.size + reads.isFolder.size });
+    this.#latest.set(key, { reads, result }, { size: 10 + reads.file.length + reads.isFolder.length });
     return result;
   }
 }
@@ -96,7 +95,7 @@ export class ReadMemo<T> {
     this.#results = new LRUCache({
       maxSize,
       sizeCalculation: (all) =>
-        all.reduce((sum, { reads, value }) => sum + measure(value) + 100 * reads.file.size, 1000),
+        all.reduce((sum, { reads, value }) => sum + measure(value) + 100 * reads.file.length, 1000),
     });
   }
 
@@ -104,25 +103,29 @@ export class ReadMemo<T> {
   async get(key: string, files: SourceFiles, compute: (files: SourceFiles) => Promise<T>): Promise<T> {
     const known = this.#results.get(key) ?? [];
     for (const { reads, digest, value } of known) if (await digestReads(files, reads) === digest) return value;
-    const reads: Reads = { file: new Set(), isFolder: new Set(), listFiles: new Set() };
-    const value = await compute(recordReads(files, reads));
+    const { value, reads } = await recordReads(files, compute);
     this.#results.set(key, [{ reads, digest: await digestReads(files, reads), value }, ...known.slice(0, 2)]);
     return value;
   }
 }
 
-function recordReads(files: SourceFiles, reads: Reads): SourceFiles {
-  return {
-    file: (path) => (reads.file.add(path), files.file(path)),
-    isFolder: (path) => (reads.isFolder.add(path), files.isFolder(path)),
-    listFiles: (path) => (reads.listFiles.add(path), files.listFiles(path)),
-  };
+async function recordReads<T>(
+  files: SourceFiles,
+  compute: (files: SourceFiles) => Promise<T>,
+): Promise<{ value: T; reads: Reads }> {
+  const [found, probed, listed] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const value = await compute({
+    file: (path) => (found.add(path), files.file(path)),
+    isFolder: (path) => (probed.add(path), files.isFolder(path)),
+    listFiles: (path) => (listed.add(path), files.listFiles(path)),
+  });
+  return { value, reads: { file: [...found], isFolder: [...probed], listFiles: [...listed] } };
 }
 
 /** Omits a directory that was only looked for, if a file that was read shows that it exists. */
 function listReadPaths(files: SourceFiles, reads: Reads): string[] {
-  const listed = [...reads.listFiles].map(cleanPath);
-  const probed = [...reads.file.union(reads.isFolder)].map(cleanPath)
+  const listed = reads.listFiles.map(cleanPath);
+  const probed = [...reads.file, ...reads.isFolder].map(cleanPath)
     .filter((path) => !listed.some((folder) => path.startsWith(`${folder}/`)));
   const existing = [...listed, ...probed].filter((path) => files.file(path) || files.isFolder(path));
   const isImplied = (path: string): boolean =>
@@ -139,8 +142,8 @@ async function digestReads(files: SourceFiles, reads: Reads): Promise<string> {
       hash.update(JSON.stringify([file.path, file.linkedAt, file.digest ?? sha256(await file.read())]));
     }
   };
-  for (const path of [...reads.isFolder].sort()) hash.update(JSON.stringify([path, files.isFolder(path)]));
-  for (const path of [...reads.file].sort()) await add(`file ${path}`, [files.file(path) ?? []].flat());
-  for (const path of [...reads.listFiles].sort()) await add(`list ${path}`, files.listFiles(path));
+  for (const path of reads.isFolder.toSorted()) hash.update(JSON.stringify([path, files.isFolder(path)]));
+  for (const path of reads.file.toSorted()) await add(`file ${path}`, [files.file(path) ?? []].flat());
+  for (const path of reads.listFiles.toSorted()) await add(`list ${path}`, files.listFiles(path));
   return `sha256:${hash.digest("hex")}`;
 }

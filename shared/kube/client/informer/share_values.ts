@@ -1,0 +1,45 @@
+/** Lets cached objects share their equal parts. @module */
+import { type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
+
+/** Longer strings seldom repeat in other objects. */
+const MAX_STRING_LENGTH = 256;
+const MAX_STRINGS = 4_096;
+/** Deeper values are not shared, so that no object can overflow the stack. */
+const MAX_DEPTH = 32;
+
+/** The strings of recent objects. `JSON.parse` makes a new copy of each name, digest and message. */
+const strings = new Map<string, string>();
+
+/**
+ * Modifies a newly parsed object so that it reuses recent strings, and the unchanged parts of its previous version.
+ * The copies then die young, which is cheap. Otherwise each update would leave a whole object for a full collection.
+ * Frozen parts are skipped.
+ */
+export function shareValues<T extends object>(object: T, previous: T | undefined): T {
+  share(object as JsonObject, previous as JsonObject | undefined, 0);
+  return object;
+}
+
+function share(value: JsonValue, previous: JsonValue | undefined, depth: number): JsonValue {
+  if (value === previous) return previous;
+  if (typeof value === "string") return shareString(value);
+  if (typeof value !== "object" || value === null || depth > MAX_DEPTH || Object.isFrozen(value)) return value;
+  const isComparable = typeof previous === "object" && previous !== null &&
+    Array.isArray(previous) === Array.isArray(value);
+  const [own, old] = [value, isComparable ? previous : {}] as [JsonObject, JsonObject];
+  const [keys, oldKeys] = [Object.keys(own), Object.keys(old)];
+  let isEqual = isComparable && keys.length === oldKeys.length;
+  for (const [i, key] of keys.entries()) {
+    const before = Object.hasOwn(old, key) ? old[key] : undefined;
+    const shared = share(own[key]!, before, depth + 1);
+    setKey(own, key, shared);
+    isEqual &&= key === oldKeys[i] && shared === before;
+  }
+  return isEqual ? old : own;
+}
+
+function shareString(text: string): string {
+  if (text.length > MAX_STRING_LENGTH) return text;
+  if (strings.size >= MAX_STRINGS) strings.clear();
+  return strings.getOrInsert(text, text);
+}
