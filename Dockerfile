@@ -25,6 +25,7 @@ ENV CONVOY_LAUNCHER=/usr/local/bin/convoy
 ENV DENO_NO_UPDATE_CHECK=1
 ENV DENO_TLS_CA_STORE=system
 ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
+ENV IMAGE_V8_FLAGS=--v8-flags=--heap-growing-percent=25,--max-semi-space-size=4,--no-sparkplug,--no-allocation-site-pretenuring
 USER 65532:65532
 WORKDIR /var/lib/convoy
 ENTRYPOINT ["/usr/bin/tini","--","/usr/local/bin/convoy"]

@@ -9,10 +9,14 @@ import { quoteForShell } from "../../shared/base/format/mod.ts";
 import { IS_BUNDLED } from "../../shared/base/runtime/mod.ts";
 
 /**
- * Limits heap growth. By default V8 lets the heap grow to several times its live size before collecting. The tasks in
- * deno.json and `deno task build` use the same flags. V8's memory saver mode is off, because it slows down large fleets.
+ * Limits V8's memory. By default the heap grows to several times its live size before a collection. Baseline code
+ * (Sparkplug) takes about 5 MiB without saving measurable time. Pretenuring would allocate the objects of a rollout in
+ * the old generation, which only a full collection frees. The memory saver mode is off, because it slows down large fleets.
+ *
+ * The tasks in deno.json, the Dockerfile and the launchers in scripts/package repeat these flags.
  */
-export const V8_FLAGS = "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4";
+export const V8_FLAGS =
+  "--v8-flags=--heap-growing-percent=25,--max-semi-space-size=4,--no-sparkplug,--no-allocation-site-pretenuring";
 
 /** Returns the command that runs a bundle, regardless of any deno.json or package.json around it. */
 export function bundleCommand(bundle: string): string[] {

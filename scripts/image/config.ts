@@ -1,4 +1,5 @@
 /** The image's runtime configuration. The Dockerfile repeats it, and a test compares the two. @module */
+import { V8_FLAGS } from "../../cli/common/self.ts";
 
 export const IMAGE_NAME = "localhost/convoy:dev";
 export const USER_ID = 65532;
@@ -19,6 +20,7 @@ export const ENVIRONMENT: Record<string, string> = {
   // Convoy and git trust the same file, so a user can replace the CA certificates with one mount.
   DENO_TLS_CA_STORE: "system",
   SSL_CERT_FILE: "/etc/ssl/certs/ca-certificates.crt",
+  IMAGE_V8_FLAGS: V8_FLAGS,
 };
 
 export function imageLabels(version: string, revision: string): Record<string, string> {

@@ -1,7 +1,6 @@
 /** Assembles the image's root file system, for both `deno task image` and the Dockerfile. @module */
 import { copyFileSync, cpSync, existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { V8_FLAGS } from "../../cli/common/self.ts";
 import { SPLIT_BUNDLE } from "../build/split_bundle.ts";
 import { ROOT } from "../repository.ts";
 import { DATA_DIR, ENVIRONMENT, NO_SHELL, PASSWD, USER_ID } from "./config.ts";
@@ -76,7 +75,8 @@ function addBundle(tree: DebianTree, bundle: string): void {
   if (!existsSync(bundle)) throw new ImageError(`${bundle} does not exist. Run: deno task build`);
   copyFileSync(Deno.execPath(), tree.prepare("/usr/local/bin/deno"));
   tree.copyLibraries([Deno.execPath(), tree.copy("/usr/bin/env")]);
-  const shebang = `#!/usr/bin/env -S deno run -A --quiet --no-config --ext=js ${V8_FLAGS}\n`;
+  // env expands the variable. Linux before 5.1 cuts this line after 127 bytes, so the flags do not fit.
+  const shebang = "#!/usr/bin/env -S deno run -A --quiet --no-config --ext=js ${IMAGE_V8_FLAGS}\n";
   cpSync(dirname(bundle), tree.prepare("/usr/lib/convoy"), { recursive: true, filter: (path) => path !== bundle });
   // Deno resolves relative imports from the location of the symlink.
   const script = shebang + Deno.readTextFileSync(bundle).replaceAll('"./', '"/usr/lib/convoy/');

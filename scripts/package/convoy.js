@@ -5,7 +5,12 @@ import { createRequire } from "node:module";
 import process from "node:process";
 
 const { resolve } = createRequire(import.meta.url);
-const flags = ["-A", "--quiet", "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4", "--no-config"];
+const flags = [
+  "-A",
+  "--quiet",
+  "--v8-flags=--heap-growing-percent=25,--max-semi-space-size=4,--no-sparkplug,--no-allocation-site-pretenuring",
+  "--no-config",
+];
 // The console sends Ctrl+C to both processes, and Deno decides on the exit code.
 process.on("SIGINT", () => {});
 const { status, error } = spawnSync(

@@ -34,4 +34,4 @@ else
   set -- --no-config "$root/dist/lib/mod.js" "$@"
 fi
 export CONVOY_LAUNCHER="$0" DENO_NO_UPDATE_CHECK=1
-exec "$deno" run -A --quiet --v8-flags=--heap-growing-percent=30,--max-semi-space-size=4 "$@"
+exec "$deno" run -A --quiet --v8-flags=--heap-growing-percent=25,--max-semi-space-size=4,--no-sparkplug,--no-allocation-site-pretenuring "$@"
