@@ -1,6 +1,6 @@
 /** Assembles the image's root file system, for both `deno task image` and the Dockerfile. @module */
 import { copyFileSync, cpSync, existsSync, readdirSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { SPLIT_BUNDLE } from "../build/split_bundle.ts";
 import { ROOT } from "../repository.ts";
 import { DATA_DIR, ENVIRONMENT, NO_SHELL, PASSWD, USER_ID } from "./config.ts";
@@ -77,9 +77,9 @@ function addBundle(tree: DebianTree, bundle: string): void {
   tree.copyLibraries([Deno.execPath(), tree.copy("/usr/bin/env")]);
   // env expands the variable. Linux before 5.1 cuts this line after 127 bytes, so the flags do not fit.
   const shebang = "#!/usr/bin/env -S deno run -A --quiet --no-config --ext=js ${IMAGE_V8_FLAGS}\n";
-  cpSync(dirname(bundle), tree.prepare("/usr/lib/convoy"), { recursive: true, filter: (path) => path !== bundle });
-  // Deno resolves relative imports from the location of the symlink.
-  const script = shebang + Deno.readTextFileSync(bundle).replaceAll('"./', '"/usr/lib/convoy/');
+  cpSync(dirname(bundle), tree.prepare("/usr/lib/convoy"), { recursive: true });
+  // Deno would resolve a relative import from the location of the symlink.
+  const script = `${shebang}import "/usr/lib/convoy/${basename(bundle)}";\n`;
   Deno.writeTextFileSync(tree.prepare("/usr/lib/convoy/convoy.js"), script);
   Deno.symlinkSync("../../lib/convoy/convoy.js", tree.prepare(COMMAND));
 }
