@@ -35,7 +35,7 @@ export interface ListOptions {
   /** Lists the state at this revision instead of the current state. Continue tokens depend on it. */
   revision?: number | undefined;
   /**
-   * Lets a remote store skip reading values that it does not cache. If this returns false for an object's summary, the
+   * Lets a store skip reading or decoding values. If this returns false for an object's summary, the
    * item's value is that summary: JSON with only the `namespace`, `labels` and `ownerReferences` of its `metadata`.
    * A terminating object is never summarized. By default, all values are read.
    */

@@ -203,7 +203,10 @@ export async function listObjects(
         ...(after === undefined ? {} : { after }),
         ...(limit > 0 ? { limit: selector ? Math.max(limit, 500) : limit } : {}),
         ...(listRevision === undefined ? {} : { revision: listRevision }),
-        needsValue: selector && ((summary) => matchesSummary(selector, summary)),
+        // A filter reads fields that a summary lacks.
+        needsValue: selector?.labels.length && !selector.filter
+          ? (summary) => matchesSummary(selector, summary)
+          : undefined,
       }, token !== "");
       listRevision = page.revision;
       more = page.more;

@@ -51,7 +51,7 @@ export function shrinkValue(stored: StoredValue, { compressed, summaries }: Shri
 }
 
 /** Returns undefined for a terminating or malformed object, which its readers must see in full. */
-function summarize(json: string): string | undefined {
+export function summarize(json: string): string | undefined {
   try {
     const { namespace, labels, ownerReferences, deletionTimestamp } = JSON.parse(json).metadata;
     if (deletionTimestamp !== undefined) return undefined;

@@ -3,6 +3,7 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { type StorageEvent, StorageUnreadable, type StoredValue } from "../contract.ts";
 import { prefixEnd } from "../keys.ts";
 import { type EncodedValue, plainCodec, type ValueCodec } from "../value_codec.ts";
+import type { ValueReader } from "./summaries.ts";
 
 const CHECK_HINT = "Stop the server and run: convoy storage check --storage sqlite:FILE";
 
@@ -86,14 +87,18 @@ export class SqliteStatements {
     return Number(this.#revision.get(key)?.["revision"] ?? 0);
   }
 
-  list(prefix: string, after: string | undefined, limit: number): Page {
+  list(prefix: string, after: string | undefined, limit: number, read?: ValueReader): Page {
     const statement = after === undefined ? this.#list.from : this.#list.after;
-    return this.#page(statement.all(after ?? prefix, getUpperBound(prefix), limit + 1), limit);
+    return this.#page(statement.all(after ?? prefix, getUpperBound(prefix), limit + 1), limit, read);
   }
 
-  listAt(prefix: string, after: string | undefined, limit: number, revision: number): Page {
+  listAt(prefix: string, after: string | undefined, limit: number, revision: number, read?: ValueReader): Page {
     const statement = after === undefined ? this.#past.from : this.#past.after;
-    return this.#page(statement.all(after ?? prefix, getUpperBound(prefix), revision, revision, limit + 1), limit);
+    return this.#page(
+      statement.all(after ?? prefix, getUpperBound(prefix), revision, revision, limit + 1),
+      limit,
+      read,
+    );
   }
 
   countAfter(prefix: string, after: string): number {
@@ -130,15 +135,17 @@ export class SqliteStatements {
   }
 
   /** Builds a page from up to `limit + 1` rows. The extra row only shows that more exist, and is not decoded. */
-  #page(rows: Row[], limit: number): Page {
+  #page(rows: Row[], limit: number, read?: ValueReader): Page {
     const more = rows.length > limit;
     if (more) rows.pop();
-    return { items: rows.map((row) => this.#toStored(row)), more };
+    return { items: rows.map((row) => this.#toStored(row, read)), more };
   }
 
-  #toStored(row: Row): StoredValue {
+  #toStored(row: Row, read?: ValueReader): StoredValue {
     const key = row["key"] as string;
-    return { key, value: this.#decode(key, row["value"]), revision: Number(row["revision"]) };
+    const revision = Number(row["revision"]);
+    const decode = (): string => this.#decode(key, row["value"]);
+    return { key, value: read ? read(key, revision, decode) : decode(), revision };
   }
 
   #toEvent(row: Row): StorageEvent {

@@ -23,6 +23,7 @@ import { type HistoryLimits, RevisionTimes } from "../history.ts";
 import { closeDatabase, RevisionMarker } from "./wal.ts";
 import { openDatabase } from "./open.ts";
 import { SqliteStatements } from "./statements.ts";
+import { Summaries } from "./summaries.ts";
 import type { ValueCodec } from "../value_codec.ts";
 import { createEvent, WatchHub } from "../watch_hub.ts";
 import { WriteFailure } from "../write_failure.ts";
@@ -46,10 +47,11 @@ const MIN_COMPACT_REVISIONS = 100;
 /** Covers the revisions that clients saw between a backup and the loss of the store. */
 const RAISE_MARGIN = 1_000_000;
 
-/** Stores objects in a SQLite file that one process has locked. Only SQLite's 2 MiB page cache is held in memory. */
+/** Stores objects in a SQLite file that one process has locked. Only SQLite's 2 MiB page cache and {@link Summaries} are held in memory. */
 export class SqliteStorage implements Storage {
   readonly #sql: SqliteStatements;
   readonly #hub = new WatchHub();
+  readonly #summaries = new Summaries();
   readonly #limits: HistoryLimits;
   readonly #times: RevisionTimes;
   readonly #group: GroupCommit;
@@ -94,9 +96,10 @@ export class SqliteStorage implements Storage {
     const after = options.after !== undefined && compareKeys(options.after, prefix) >= 0 ? options.after : undefined;
     const limit = Math.min(options.limit || Infinity, Number.MAX_SAFE_INTEGER - 1);
     const present = revision === this.#revision;
+    const read = this.#summaries.createReader(prefix, options);
     const { items, more } = present
-      ? this.#sql.list(prefix, after, limit)
-      : this.#sql.listAt(prefix, after, limit, revision);
+      ? this.#sql.list(prefix, after, limit, read)
+      : this.#sql.listAt(prefix, after, limit, revision, read);
     if (!more) return { items, revision, more };
     const remaining = present ? { remaining: this.#sql.countAfter(prefix, items.at(-1)!.key) } : {};
     return { items, revision, more: true, ...remaining };

@@ -6,6 +6,7 @@ import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { storageConformance } from "../../../tests/support/storage/conformance.ts";
 import { StorageCompacted } from "../contract.ts";
 import { openStorage } from "../open.ts";
+import { plainCodec, type ValueCodec } from "../value_codec.ts";
 import { SqliteStorage } from "./store.ts";
 import { StorageOpenError } from "./open.ts";
 
@@ -18,6 +19,31 @@ storageConformance("sqlite", () => {
 storageConformance("sqlite::memory:", () => openStorage("sqlite::memory:"));
 Deno.test("sqlite: removes the temporary directories of the conformance suite", async () => {
   for (const folder of folders) await Deno.remove(folder, { recursive: true });
+});
+
+Deno.test("SqliteStorage decodes only the selected and the changed Releases for a repeated list", async () => {
+  let decoded = 0;
+  const codec: ValueCodec = { ...plainCodec, decode: (key, encoded) => (decoded++, plainCodec.decode(key, encoded)) };
+  const store = new SqliteStorage(":memory:", { codec });
+  const prefix = "/convoy.kumodo.io/releases/default/";
+  const release = (set: string): string => JSON.stringify({ metadata: { labels: { set } }, spec: {} });
+  const created = await Promise.all(Array.from({ length: 20 }, (_, i) => store.create(prefix + i, release(`s${i}`))));
+  const select = async (set: string, revision?: number): Promise<[string[], number]> => {
+    decoded = 0;
+    const needsValue = (json: string): boolean => JSON.parse(json).metadata.labels.set === set;
+    const { items } = await store.list(prefix, { needsValue, revision });
+    const selected = items.filter(({ value }) => value === release(set));
+    return [selected.map(({ key }) => key.slice(prefix.length)), decoded];
+  };
+  assert.deepEqual(await select("s1"), [["1"], 20]);
+  assert.deepEqual(await select("s2"), [["2"], 1]);
+
+  const before = await store.currentRevision();
+  await store.update(prefix + 3, release("s2"), created[3]!.revision);
+  assert.deepEqual(await select("s2"), [["2", "3"], 2]);
+  assert.deepEqual(await select("s3", before), [["3"], 1]);
+  assert.ok((await store.list(prefix)).items.every(({ value }) => "spec" in JSON.parse(value)));
+  await store.close();
 });
 
 Deno.test("SqliteStorage persists values, the revision and the history across restarts", () =>

@@ -1,0 +1,33 @@
+/** Lets a list with a label selector skip the Releases that it does not select, without decoding them. @module */
+import { LRUCache } from "lru-cache";
+import { GROUP, RELEASES } from "../../../shared/api/mod.ts";
+import { summarize } from "../cache/mod.ts";
+import type { ListOptions, StoredValue } from "../contract.ts";
+
+/** Every request about a set lists its Releases by label. */
+const PREFIX = `/${GROUP}/${RELEASES.plural}/`;
+/** In characters. This holds about 30,000 Releases. */
+const MAX_SIZE = 8 * 2 ** 20;
+
+/** Returns the value of a listed row, or its summary. */
+export type ValueReader = (key: string, revision: number, decode: () => string) => string;
+
+export class Summaries {
+  readonly #known = new LRUCache<string, Omit<StoredValue, "key">>({
+    maxSize: MAX_SIZE,
+    sizeCalculation: ({ value }, key) => key.length + value.length,
+  });
+
+  /** Returns undefined if the list must decode every value. */
+  createReader(prefix: string, { needsValue }: ListOptions): ValueReader | undefined {
+    if (!needsValue || !prefix.startsWith(PREFIX)) return undefined;
+    return (key, revision, decode) => {
+      const known = this.#known.get(key);
+      if (known?.revision === revision) return needsValue(known.value) ? decode() : known.value;
+      const value = decode();
+      const summary = summarize(value);
+      if (summary !== undefined) this.#known.set(key, { value: summary, revision });
+      return value;
+    };
+  }
+}
