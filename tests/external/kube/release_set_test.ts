@@ -39,14 +39,14 @@ Deno.test("ReleaseSet writes on kube-apiserver preserve other managers' changes 
     assert.ok("digest" in content, String(content));
     const step = {
       update: { revision: "a1", step: 1 },
-      cause: { by: "ann", reason: "test" },
+      cause: { by: "admin", reason: "test" },
       freezeOverride: undefined,
     };
     return writeRelease(
       client,
       {
         set,
-        cluster: "a",
+        name: KEY.name,
         item: undefined,
         content,
         live,
