@@ -15,12 +15,12 @@ export interface CompareOptions extends CommitOptions {
 
 const GOALS: Goals = {
   baseline: { "CPU time to change all": 1, "peak memory": 1 },
-  Flux: { "time to install": 0.5, "time to change all": 0.454, "time to change one": 0.02 },
+  Flux: { "time to install": 0.33, "time to change all": 0.25, "time to change one": 0.02, "peak memory": 0.95 },
 };
 
 const SET_GOALS: Goals = {
-  Convoy: { "time to install": 1.5, "time to change all": 1.5, "time to change one": 2, "peak memory": 1.1 },
-  Flux: { "time to install": 1, "time to change all": 1 },
+  Convoy: { "time to install": 1.2, "time to change all": 1.2, "time to change one": 2 },
+  Flux: { "time to install": 1, "time to change all": 1, "peak memory": 1.1 },
 };
 
 export function benchFlux(options: CompareOptions): Promise<Row[]> {
