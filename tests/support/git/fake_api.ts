@@ -20,7 +20,7 @@ export class FakeApi {
     delete: (_: unknown, { name }: { name: string }) => Promise.resolve(this.renders.delete(name)),
     update: (_: unknown, object: GitRepository, options: Record<string, unknown>) => {
       const keys = Object.keys(options).filter((k) => k !== "signal");
-      if (keys.join() !== "subresource" || options.subresource !== "status") {
+      if (keys.join() !== "subresource,dropManagedFields" || options.subresource !== "status") {
         throw new Error(`Unexpected update options: ${keys}`);
       }
       this.writes++;
