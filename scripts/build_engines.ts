@@ -246,5 +246,7 @@ function digest(data: Uint8Array): string {
 
 /** With its size in the header, a file is decompressed straight into the output, without a buffer for the window. */
 function compress(data: Uint8Array): Uint8Array {
-  return zstdCompressSync(data, { pledgedSrcSize: data.length, params: { [constants.ZSTD_c_compressionLevel]: 19 } });
+  // Deno's types lack `pledgedSrcSize`, so they reject it in a literal argument.
+  const options = { pledgedSrcSize: data.length, params: { [constants.ZSTD_c_compressionLevel]: 19 } };
+  return zstdCompressSync(data, options);
 }

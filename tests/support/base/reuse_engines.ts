@@ -17,7 +17,8 @@ let sharers = 0;
 EnginePool.prototype.run = function (job) {
   const options = this["options"];
   if (options.binary === readBinary) {
-    options.binary = () => module ??= new WebAssembly.Module(zstdDecompressSync(readAsset(ENGINES_ASSET)));
+    options.binary = () =>
+      module ??= new WebAssembly.Module(new Uint8Array(zstdDecompressSync(readAsset(ENGINES_ASSET))));
   }
   if (sharers === 0) return run.call(this, job);
   // This clock never advances, so the worker never ends for being idle.
