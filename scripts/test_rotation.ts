@@ -3,7 +3,8 @@ import { listSlowBuilds } from "../tests/support/programs/install.ts";
 import { findFiles } from "./repository.ts";
 import { estimateSeconds, findServiceSuite, getTime } from "./test_suites.ts";
 
-export const TURNS = 6;
+/** Not a multiple of the three restart modes, so that each file meets all of them. */
+export const TURNS = 11;
 
 /** The main path of each suite, the deletions on a real cluster, and the upgrade. */
 export const MAIN_PATHS: readonly string[] = [
@@ -26,7 +27,7 @@ export const MAIN_PATHS: readonly string[] = [
 ].map((file) => `tests/external/${file}`).concat("tests/random/whole/whole_test.ts", "tests/upgrade/upgrade_test.ts");
 
 /** A file that needs no service rotates if its recorded CPU time exceeds this. Smaller files cover the same features. */
-const LARGE_SECONDS = 10;
+const LARGE_SECONDS = 3;
 
 export function isLarge(file: string): boolean {
   return !findServiceSuite(file) && getTime(file)[0] > LARGE_SECONDS;
