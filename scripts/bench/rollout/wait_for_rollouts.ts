@@ -3,7 +3,9 @@ import { API_VERSION } from "../../../shared/api/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { wait } from "../convoy_process.ts";
 
-const POLL_MS = 15_000;
+const MIN_POLL_MS = 5_000;
+/** Listing a large fleet takes the API server seconds, so the polls are rare until the end is near. */
+const POLL_MS_PER_PENDING = 10;
 const STUCK_MS = 300_000;
 
 /** Waits until `goal` Releases have four True conditions. @throws Error if no condition becomes True for 5 minutes */
@@ -12,7 +14,7 @@ export async function waitForRollouts(
   goal: number,
   progress: (line: string) => void,
 ): Promise<void> {
-  for (let most = -1, since = 0;; await wait(POLL_MS)) {
+  for (let most = -1, since = 0;;) {
     const { columnDefinitions, rows } = await client.raw<
       { columnDefinitions: { name: string }[]; rows: { cells: unknown[] }[] }
     >({
@@ -27,7 +29,10 @@ export async function waitForRollouts(
     progress(`${done} of ${rows.length} Releases have rolled out, and ${conditions} conditions are True`);
     if (done >= goal) return;
     if (conditions > most) [most, since] = [conditions, performance.now()];
-    if (performance.now() - since <= STUCK_MS) continue;
+    if (performance.now() - since <= STUCK_MS) {
+      await wait(Math.max(MIN_POLL_MS, (goal - done) * POLL_MS_PER_PENDING));
+      continue;
+    }
     const example = pending[0]?.cells.map((cell, i) => `${columnDefinitions[i]!.name}=${cell}`).join(", ");
     throw new Error(
       `The rollout is stuck: ${done} of ${goal} Releases have rolled out, and no condition became True for ` +

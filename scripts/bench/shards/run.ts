@@ -22,6 +22,7 @@ export interface ShardsOptions {
   releases: number;
   clusters: number;
   shards: number;
+  only?: "single" | "sharded";
   /** Runs a shard of the controller manager and one of the observer in the same process. The chart separates them. */
   combined: boolean;
   progress(line: string): void;
@@ -38,6 +39,7 @@ const KILL_AT = 0.15;
 const GOAL_API_MS_PER_ROLLOUT = 15;
 
 export async function benchShards(options: ShardsOptions): Promise<Row[]> {
+  if (options.only) return (await rollOut(options, options.only === "single" ? 1 : options.shards)).rows;
   const sharded = await rollOut(options, options.shards);
   const single = await rollOut(options, 1);
   const ratio = Math.max(...sharded.peaks) / single.peaks[0]!;
