@@ -31,7 +31,7 @@ export interface FollowedApplications {
   switched: number;
   /** The names of those that no tool deploys, and of those for which that is unknown. */
   deployers: Record<Exclude<Deployer["type"], "Tool" | "Convoy">, string[]>;
-  /** Those that were switched, and that the tool deploys again without a `--back`. */
+  /** Switched applications that Argo CD or Flux has taken again, although nobody ran `convoy switch --back`. */
   returned: { name: string; message: string }[];
   /** The number of those that match Git and are healthy. */
   ready: number;

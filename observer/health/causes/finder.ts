@@ -43,10 +43,14 @@ export function isFailingJob(object: LiveObject): boolean {
   return object.kind === "Job" && ["FailureTarget", "Failed"].some((type) => matchCondition(object, type, "True"));
 }
 
+interface FoundCause {
+  cause: string | undefined;
+  /** Whether the cause is a probe that still has time to pass. */
+  isStarting?: boolean;
+}
+
 /** Searches the Pods of one workload. Each call reads at most one page of Pods and the Events of one Pod. */
 export class CauseFinder {
-  /** Whether the last search found only a probe that still has time to pass. */
-  isStarting: boolean = false;
   /** Where the search of a large workload continues: at the Pod that last had a cause, or else at the next page. */
   #position: { owner: string | undefined; pod?: string; page?: string } | undefined;
 
@@ -57,13 +61,12 @@ export class CauseFinder {
   }
 
   /** Returns the current cause. If there are several, prefers `previous`, so that the status does not alternate. */
-  async find(workload: LiveObject, previous: string | undefined, now: number): Promise<string | undefined> {
-    this.isStarting = false;
+  async find(workload: LiveObject, previous: string | undefined, now: number): Promise<FoundCause> {
     if (workload.kind === "Pod") return await this.#inspect(workload, now);
     const owner = await this.#findPodOwner(workload);
     const rejection = matchCondition(owner ?? workload, "ReplicaFailure", "True");
-    if (rejection?.reason === "FailedCreate") return describeRejection(rejection.message);
-    if (!owner) return undefined;
+    if (rejection?.reason === "FailedCreate") return { cause: describeRejection(rejection.message) };
+    if (!owner) return { cause: undefined };
 
     const { uid } = owner.metadata;
     const position = this.#position?.owner === uid ? this.#position : undefined;
@@ -80,21 +83,21 @@ export class CauseFinder {
     // Without a cause in any status, inspect the Pod that has been waiting longest.
     const known = owner.kind === "Job" ? -1 : causes.findIndex((cause) => cause && previous?.startsWith(cause));
     const pod = suspects[known] ?? suspects.at(causes.findIndex(Boolean));
-    const cause = pod && await this.#inspect(pod, now);
-    if (cause) {
+    const found = pod && await this.#inspect(pod, now);
+    if (pod && found?.cause) {
       if (next || position) this.#position = { owner: uid, pod: pod.metadata.name };
       // The advice comes first. The poller ignores a new cause that is a prefix of the old one, so advice at the end
       // would remain after it has stopped applying.
       const advice = describeOutdatedPod(owner, pod);
-      return advice ? `${advice}; ${cause}` : cause;
+      return advice ? { ...found, cause: `${advice}; ${found.cause}` } : found;
     }
     if (next) {
       this.#position = { owner: uid, page: next };
-      return previous;
+      return { cause: previous };
     }
     const rejected = lacksPods(owner) ? await this.#findRejection(owner) : undefined;
     const hadFailures = isFailingJob(owner) || getNumber(owner, "status", "failed") && suspects.length === 0;
-    return rejected ?? (hadFailures ? previous : undefined);
+    return { cause: rejected ?? (hadFailures ? previous : undefined) };
   }
 
   /** Returns the workload itself, or its newest ReplicaSet that lacks ready Pods. */
@@ -107,20 +110,19 @@ export class CauseFinder {
       .find((set) => (getNumber(set, "status", "readyReplicas") ?? 0) < (getNumber(set, "spec", "replicas") ?? 1));
   }
 
-  async #inspect(pod: LiveObject, now: number): Promise<string | undefined> {
+  async #inspect(pod: LiveObject, now: number): Promise<FoundCause> {
     const cause = describePod(pod, [], now);
     if (!getString(pod, "spec", "nodeName") && (!cause || isKubeMessage(cause, "NamesVolume"))) {
       const claim = await this.#findUnboundClaim(pod);
-      if (claim) return `PersistentVolumeClaim ${claim} is not bound${cause ? `; ${cause}` : ""}`;
+      if (claim) return { cause: `PersistentVolumeClaim ${claim} is not bound${cause ? `; ${cause}` : ""}` };
     }
     // Only Events show that a probe caused a container's exit.
     const mayBeKilled = [...getItems(pod, "spec", "initContainers"), ...getItems(pod, "spec", "containers")]
       .some((container) => container.livenessProbe || container.startupProbe);
-    if (cause && !mayBeKilled) return cause;
+    if (cause && !mayBeKilled) return { cause };
     const reported = describePod(pod, await this.#listEvents(pod), now);
     // The probes of most containers fail at first. Once a probe has used up its time, the status alone shows a cause.
-    this.isStarting = !cause && reported !== undefined && hasRunningContainer(pod);
-    return reported;
+    return { cause: reported, isStarting: !cause && reported !== undefined && hasRunningContainer(pod) };
   }
 
   async #findUnboundClaim(pod: LiveObject): Promise<string | undefined> {

@@ -99,9 +99,11 @@ export class CausePoller {
       const release = await slots.acquire(signal);
       const workload = this.#workload;
       const previous = hasHealthPrefix(this.cause, "UnknownCause") ? undefined : this.cause;
-      this.#setCause(await this.#finder.find(workload, previous, getTargetTime()).finally(release));
-      if (this.isStarting !== this.#finder.isStarting) this.#deps.onChange();
-      this.isStarting = this.#finder.isStarting;
+      const found = this.#finder.find(workload, previous, getTargetTime());
+      const { cause, isStarting = false } = await found.finally(release);
+      this.#setCause(cause);
+      if (this.isStarting !== isStarting) this.#deps.onChange();
+      this.isStarting = isStarting;
       if (hasFinished(workload) && !this.#finder.hasMorePages) this.stop();
     } catch (error) {
       if (error instanceof StatusError && error.code === 403) {

@@ -200,7 +200,7 @@ export class SetOrder {
       !selectsCluster(clusters, cluster);
   }
 
-  /** Whether the newest revision of the Release's set is known not to have it. */
+  /** Whether the set's newest revision no longer includes this Release. It is false if that revision cannot be read. */
   async isUnmatched(release: Release): Promise<boolean> {
     const set = this.findSet(release);
     if (!set) return false;

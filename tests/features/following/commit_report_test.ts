@@ -1,4 +1,4 @@
-/** Where a commit is in observed applications that the cluster rejects, that it removes, or that share their branch. */
+/** A commit's report for observed applications: rejected ones, removed ones, and several that share a branch. */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, GIT_REPOSITORIES, NOTIFICATIONS } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet } from "../../harness/simulated_fleet.ts";

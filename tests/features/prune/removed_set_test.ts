@@ -222,7 +222,7 @@ const TEAM = {
   "team/marker.yaml": versioned("team", "1"),
 };
 const MOVED = set("web", {}, {}, "team");
-/** The commits, and the parent that is paused until they are all pushed. */
+/** Each case has the commits that move the set. It may also name a parent, which stays paused until the last push. */
 const MOVES: Record<string, [Files[], string?]> = {
   "in one commit": [[{ ...REMOVE, ...MOVED }]],
   "before that one has read the commit": [[{ ...REMOVE, ...MOVED }], "team"],

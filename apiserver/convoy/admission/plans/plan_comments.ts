@@ -4,7 +4,10 @@ import { asArray, getObject } from "../../../../shared/base/json_fields/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
 import type { Permission } from "../permissions.ts";
 
-/** Returns `get` on `releases/diff` in each namespace whose plans a Notification posts, if the write changes what goes where. */
+/**
+ * Returns the permissions that a user needs to make a Notification post plans: `get` on `releases/diff` in each namespace
+ * whose plans it posts. An update needs none if it changes neither the selected plans nor their destination.
+ */
 export function listCommentPermissions(object: JsonObject, old: JsonObject | undefined): Permission[] {
   const spec = getObject(object, "spec");
   const before = getObject(old ?? {}, "spec");
