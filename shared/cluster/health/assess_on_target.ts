@@ -77,8 +77,8 @@ function listNeighbors(target: Target, namespace: string, now: number): Promise<
   const cached = neighborLists.get(shared);
   if (cached?.key === key) return cached.neighbors;
   const neighbors = Promise.all([
-    target.client.list<Release>(RELEASES, { namespace }),
-    target.client.list<ReleaseSet>(RELEASE_SETS, { namespace }),
+    target.client.list<Release>(RELEASES, { namespace, dropManagedFields: true }),
+    target.client.list<ReleaseSet>(RELEASE_SETS, { namespace, dropManagedFields: true }),
   ]).then(([releases, sets]) => ({ releases: releases.items, sets: sets.items }), () => NO_NEIGHBORS);
   neighborLists.set(shared, { key, neighbors });
   return neighbors;
