@@ -1,12 +1,20 @@
 /** The two sides of a local plan: a commit of a clone, and its working tree. Nothing is fetched or written. @module */
+import { partitionPoint } from "../../shared/base/runtime/mod.ts";
 import { removeCredentials } from "../../shared/convert/credentials.ts";
-import { type ArtifactRef, type ArtifactStore, MemoryArtifactStore } from "../../shared/render/artifact/mod.ts";
+import {
+  type ArtifactRef,
+  type ArtifactStore,
+  compareBytes,
+  MemoryArtifactStore,
+  Tree,
+  type TreeEntry,
+} from "../../shared/render/artifact/mod.ts";
 import type { Checkout } from "../plan/checkout.ts";
 import { listRemotes } from "../plan/remotes.ts";
 import { CloneFiles, listCommit } from "./clone/clone_files.ts";
 import { type Comparison, findBase } from "./clone/find_base.ts";
 import { openClone } from "./clone/open_clone.ts";
-import { readWorkingChanges } from "./clone/working_changes.ts";
+import { type GitEntry, readWorkingChanges, SUBMODULE } from "./clone/working_changes.ts";
 
 export interface Snapshots extends AsyncDisposable, Omit<Comparison, "remote"> {
   /** The top folder of the working tree. */
@@ -56,22 +64,31 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
   const before = await listCommit(git, baseCommit)
     .catch((error) => missing.size > 0 ? rejectPartialClone("the folders of the base") : Promise.reject(error));
   const changes = await readWorkingChanges(clone, files.objects, baseCommit);
-  const after = [...before.filter(({ path }) => !changes.has(path)), ...changes.values().filter((entry) => !!entry)];
+  const written = [...changes.values().filter((entry) => !!entry)];
   // Otherwise an entry point would be overlooked, or the change would seem to repair an application.
   const lacked = missing.size > 0 &&
-    [...before, ...after].find(({ id, path, read }) =>
+    [...before, ...written].find(({ id, path, read }) =>
       missing.has(id) && !read && (changes.has(path) || MANIFEST.test(path))
     );
   if (lacked) rejectPartialClone(`the content of "${lacked.path}"`);
 
   const artifacts = new MemoryArtifactStore((id) => files.read(id), 'run "git submodule update --init --recursive"');
-  const store = async (entries: typeof before, commit: string): Promise<ArtifactRef> => ({
-    digest: artifacts.putTree(await files.buildTree(entries)),
-    revision: `${branches.length > 0 ? `${branches.at(-1)}@` : ""}sha1:${commit}`,
-    lastUpdateTime: "1970-01-01T00:00:00Z",
-  });
-  const base = await store(before, baseCommit);
-  const merged = await store(after, headCommit);
+  // Most entries are on both sides, so they are built once and never hashed. Each side lists its skipped submodules.
+  const { common = [], own = [] } = Object.groupBy(
+    before,
+    ({ mode, path }) => mode === SUBMODULE || changes.has(path) ? "own" : "common",
+  );
+  const shared = await files.buildEntries(common);
+  const store = async (listed: GitEntry[], commit: string): Promise<ArtifactRef> => {
+    const entries = await files.buildEntries(listed);
+    return {
+      digest: artifacts.putTree(mergeEntries(shared, entries), [baseCommit, [...changes.keys()], entries]),
+      revision: `${branches.length > 0 ? `${branches.at(-1)}@` : ""}sha1:${commit}`,
+      lastUpdateTime: "1970-01-01T00:00:00Z",
+    };
+  };
+  const base = await store(own, baseCommit);
+  const merged = await store([...own.filter(({ path }) => !changes.has(path)), ...written], headCommit);
   const changed = (await artifacts.changedPaths(base, merged))!.sort();
   const urls = remotes.sort((a, b) => Number(b.name === remote) - Number(a.name === remote))
     .map(({ url }) => removeCredentials(url));
@@ -86,6 +103,18 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
     urls: [...new Set(urls)],
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
+}
+
+/** Both lists are sorted. */
+function mergeEntries(many: readonly TreeEntry[], few: readonly TreeEntry[]): Tree {
+  const entries: TreeEntry[] = [];
+  let next = 0;
+  for (const entry of few) {
+    const end = partitionPoint(many, ({ path }) => compareBytes(path, entry.path) < 0);
+    while (next < end) entries.push(many[next++]!);
+    entries.push(entry);
+  }
+  return new Tree(entries.concat(many.slice(next)));
 }
 
 async function listMissingObjects(git: Checkout, commits: string[]): Promise<Set<string>> {

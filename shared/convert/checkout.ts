@@ -2,6 +2,7 @@
 import { basename, join } from "../base/paths/mod.ts";
 import type { JsonObject } from "../base/json/mod.ts";
 import { tryDecodeText } from "../base/text/mod.ts";
+import type { FileFilter } from "../render/artifact/mod.ts";
 import {
   type EngineLimits,
   type Engines,
@@ -63,7 +64,7 @@ export abstract class Checkout implements SourceFiles {
 
   abstract file(path: string): ManifestFile | undefined;
   abstract isFolder(path: string): boolean;
-  abstract listFiles(path: string): ManifestFile[];
+  abstract listFiles(path: string, hint?: FileFilter): ManifestFile[];
   /** Returns a path as the user would type it. */
   abstract describe(path: string): string;
 
@@ -144,7 +145,7 @@ export abstract class Checkout implements SourceFiles {
         return file && readOffline(file);
       },
       isFolder: (path) => source.isFolder(path),
-      listFiles: (path) => source.listFiles(path).map(readOffline),
+      listFiles: (path, hint) => source.listFiles(path, hint).map(readOffline),
     };
     const { decryption: _, ...offline } = settings;
     const job = await prepareRender(files, path, offline, { releaseName: "release", ...context });

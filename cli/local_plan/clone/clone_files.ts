@@ -7,7 +7,6 @@ import {
   encodeSkippedSubmodules,
   sha256,
   SKIPPED_SUBMODULES,
-  Tree,
   type TreeEntry,
 } from "../../../shared/render/artifact/mod.ts";
 import type { Checkout } from "../../plan/checkout.ts";
@@ -19,13 +18,14 @@ import { type GitEntry, SUBMODULE, SYMLINK } from "./working_changes.ts";
 /** Git does not check out such a path, but a commit can have it. */
 const UNSAFE_PATH = /(^|\/)(\.{0,2}|\.git)(\/|$)/i;
 
-/** Turns Git's entries into trees whose hashes are blob IDs, and reads those blobs when a render needs them. */
+/** Turns Git's entries into those of a tree, whose hashes are blob IDs, and reads those blobs when a render needs them. */
 export class CloneFiles implements AsyncDisposable {
   readonly objects: ObjectReader;
   readonly #submodules = new Map<string, ObjectReader | undefined>();
   /** The blobs that are not in the main repository. */
   readonly #elsewhere = new Map<string, () => Uint8Array | Promise<Uint8Array>>();
-  readonly #entries = new Map<GitEntry, TreeEntry>();
+  /** For the path of a missing blob. */
+  readonly #built: TreeEntry[][] = [];
   readonly #listings = new Map<string, GitEntry[]>();
 
   /** @param repair what to do about a missing blob */
@@ -38,37 +38,35 @@ export class CloneFiles implements AsyncDisposable {
     return await (this.#elsewhere.get(id)?.() ?? this.#readBlob(this.objects, id));
   }
 
-  /** Includes the submodules that are checked out, and lists the others as skipped. @throws Error */
-  async buildTree(listed: readonly GitEntry[]): Promise<Tree> {
+  /** Returns sorted entries. Includes the submodules that are checked out, and lists the others as skipped. @throws Error */
+  async buildEntries(listed: readonly GitEntry[]): Promise<TreeEntry[]> {
     const entries: TreeEntry[] = [];
     const skipped = new Map<string, string>();
     const queue = [...listed];
     for (const entry of queue) {
       const { mode, id, path, read } = entry;
-      let known = this.#entries.get(entry);
-      if (!known && (UNSAFE_PATH.test(path) || path === SKIPPED_SUBMODULES)) continue;
+      if (UNSAFE_PATH.test(path) || path === SKIPPED_SUBMODULES) continue;
       if (mode === SUBMODULE) {
         const files = await this.#listSubmodule(entry);
         if (!files) skipped.set(path, id);
         for (const file of files ?? []) queue.push(file);
         continue;
       }
-      if (!known) {
-        if (read) this.#elsewhere.set(id, read);
-        // No render depends on whether a file is executable. The size is unknown until the blob is read.
-        known = mode === SYMLINK
+      if (read) this.#elsewhere.set(id, read);
+      // No render depends on whether a file is executable. The size is unknown until the blob is read.
+      entries.push(
+        mode === SYMLINK
           ? { path, mode, sha256: id, size: 0, link: Buffer.from(await this.read(id)).toString() }
-          : { path, mode: "100644", sha256: id, size: 0 };
-        this.#entries.set(entry, known);
-      }
-      entries.push(known);
+          : { path, mode: "100644", sha256: id, size: 0 },
+      );
     }
     if (skipped.size > 0) {
       const { data } = encodeSkippedSubmodules(new Map([...skipped].sort())) as { data: Uint8Array };
       this.#elsewhere.set(sha256(data), () => data);
       entries.push({ path: SKIPPED_SUBMODULES, mode: "100644", sha256: sha256(data), size: data.length });
     }
-    return new Tree(entries.sort((a, b) => compareBytes(a.path, b.path)));
+    this.#built.push(entries);
+    return entries.sort((a, b) => compareBytes(a.path, b.path));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -98,7 +96,7 @@ export class CloneFiles implements AsyncDisposable {
   async #readBlob(reader: ObjectReader, id: string): Promise<Uint8Array> {
     const data = await reader.read(id);
     if (data !== undefined) return typeof data === "number" ? createOversizedPointer(id, data) : data;
-    const path = this.#entries.keys().find((entry) => entry.id === id)?.path ?? id;
+    const path = this.#built.flat().find((entry) => entry.sha256 === id)?.path ?? id;
     const repair = reader === this.objects
       ? this.repair
       : `Run "git -C ${quoteForShell(reader.git.root)} fetch origin ${id}"`;

@@ -7,7 +7,12 @@ import { tryParseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { unlessRejected } from "../../../shared/base/errors/mod.ts";
 import { findKustomization } from "../../../shared/convert/flux/build.ts";
 import { ArtifactError, resolvePath } from "../../../shared/render/artifact/mod.ts";
-import { KUSTOMIZATION_NAMES, type ManifestFile, type SourceFiles } from "../../../shared/render/pipeline/mod.ts";
+import {
+  findFiles,
+  KUSTOMIZATION_NAMES,
+  type ManifestFile,
+  type SourceFiles,
+} from "../../../shared/render/pipeline/mod.ts";
 import { expandLists } from "../../local/object_files.ts";
 
 const SEARCHED = /\.(ya?ml|json|tpl)$|(^|\/)Kustomization$/;
@@ -58,7 +63,7 @@ export class Repository {
       return new TextFile(path, (data && tryDecodeText(data)) ?? "", digest);
     };
     const texts = new Map<string, TextFile>();
-    const searched = files.listFiles("").filter(({ path }) => SEARCHED.test(path));
+    const searched = findFiles(files, "", (path) => SEARCHED.test(path));
     for (let at = 0; at < searched.length; at += CONCURRENT_READS) {
       for (const file of await Promise.all(searched.slice(at, at + CONCURRENT_READS).map(read))) {
         texts.set(file.path, file);

@@ -9,7 +9,7 @@
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { basename } from "../../../shared/base/paths/mod.ts";
-import type { SourceFiles } from "../../../shared/render/pipeline/mod.ts";
+import { findFiles, type SourceFiles } from "../../../shared/render/pipeline/mod.ts";
 import { Documents, FolderScan, isKustomization, isPlainFile, listFolders, readName } from "./folder_scan.ts";
 import { ANY_TEXT, type Name, NameIndex } from "./names.ts";
 
@@ -52,7 +52,8 @@ export async function findUnaffectedFiles(change: Change, entries: readonly Json
 
 /** A symlink can show a file under a second path, at which it is needed. */
 function withoutLinks(source: SourceFiles, paths: ReadonlySet<string>): string[] {
-  const files = source.listFiles("");
+  const digests = new Set([...paths].map((path) => source.file(path)?.digest));
+  const files = findFiles(source, "", (_, digest) => digests.has(digest));
   const kept = new Set(files.filter(({ path }) => !paths.has(path)).map(({ digest }) => digest));
   return files.filter(({ path, digest, linkedAt }) => paths.has(path) && !linkedAt && !kept.has(digest))
     .map(({ path }) => path);

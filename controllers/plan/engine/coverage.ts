@@ -10,7 +10,7 @@ import { tryParseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { MANIFEST, normalizeGitUrl } from "../../../shared/convert/checkout.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
-import { cleanPath, listArtifact, type ManifestFile } from "../../../shared/render/pipeline/mod.ts";
+import { cleanPath, findFiles, listArtifact, type ManifestFile } from "../../../shared/render/pipeline/mod.ts";
 import type { ChangedRepository } from "../../sources/plan/mod.ts";
 import type { MayDiff } from "./access.ts";
 import { changesRepository } from "./inputs.ts";
@@ -103,7 +103,7 @@ async function describeUncovered(
       from ? [`${from.kind} ${from.name}`, ...from.parents?.map((key) => key.replace(/ .*\//, " ")) ?? []] : []
     ),
   );
-  for (const file of merged.listFiles("").filter(({ path }) => isUnread(path) && !edited.includes(path))) {
+  for (const file of findFiles(merged, "", (path) => isUnread(path) && !edited.includes(path))) {
     await clock.awaitTimeSlice?.();
     signal.throwIfAborted();
     const readsChange = (object: JsonObject): boolean => {

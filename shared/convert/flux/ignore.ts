@@ -3,6 +3,7 @@ import { posix } from "node:path";
 import { fromDiskPath } from "../../base/paths/mod.ts";
 import { compileGlobs, GlobError } from "../../base/globs/mod.ts";
 import { tryDecodeText } from "../../base/text/mod.ts";
+import { findFiles } from "../../render/pipeline/mod.ts";
 import type { Checkout } from "../checkout.ts";
 import type { Fields } from "../fields.ts";
 
@@ -57,7 +58,7 @@ async function readAllFiles(checkout: Checkout): Promise<string[]> {
 }
 
 function listNestedFiles(checkout: Checkout): string[] {
-  return checkout.listFiles("").map(({ path }) => path).filter((path) => path.endsWith("/.sourceignore"));
+  return findFiles(checkout, "", (path) => path.endsWith("/.sourceignore")).map(({ path }) => path);
 }
 
 /**

@@ -5,7 +5,7 @@ import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import { sha256 } from "../../hub/mod.ts";
 import { deepFreeze } from "../../kube/client/mod.ts";
-import { isUnsafeEntry } from "../../render/artifact/mod.ts";
+import { type FileFilter, isUnsafeEntry } from "../../render/artifact/mod.ts";
 import {
   cleanPath,
   createFileError,
@@ -81,8 +81,8 @@ export class ArtifactCheckout extends Checkout {
     return this.files.isFolder(path);
   }
 
-  listFiles(path: string): ManifestFile[] {
-    return this.files.listFiles(path);
+  listFiles(path: string, hint?: FileFilter): ManifestFile[] {
+    return this.files.listFiles(path, hint);
   }
 
   describe(path: string): string {

@@ -38,12 +38,17 @@ export interface BaseArtifact {
   removed: string[];
 }
 
+/** Selects files by what is known without reading them. */
+export type FileFilter = (path: string, digest: string | undefined) => boolean;
+
 /** Looks up the files of an artifact. A trailing slash or `.` in the path of a directory is ignored. */
 export interface ArtifactIndex {
+  /** Stands for the list of all files in a digest. It is set only if such a digest is never stored. */
+  readonly identity?: string;
   file(path: string): ArtifactFile | undefined;
   isFolder(path: string): boolean;
   /** Lists the files under a directory in byte order. For a file path, returns only that file. */
-  listFiles(path: string): ArtifactFile[];
+  listFiles(path: string, filter?: FileFilter): ArtifactFile[];
 }
 
 /** Stores artifacts by digest. A partially written artifact is never visible. */

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { unpackTar } from "./archive.ts";
-import type { ArtifactRef, ArtifactStore, BaseArtifact, NewEntry } from "./contract.ts";
+import type { ArtifactIndex, ArtifactRef, ArtifactStore, BaseArtifact, NewEntry } from "./contract.ts";
 import { ArtifactError } from "./error.ts";
 import { defaultLimits, SizeBudget } from "./limits.ts";
 import { checkPath, sha256, Tree, treeDigest, type TreeEntry } from "./tree.ts";
@@ -16,9 +16,12 @@ export class MemoryArtifactStore extends TreeStore implements ArtifactStore {
     super(defaultLimits.entries);
   }
 
-  /** Stores a tree without its contents, and returns its digest. */
-  putTree(tree: Tree): string {
-    const digest = treeDigest(tree.entries);
+  /**
+   * Stores a tree without its contents, and returns its digest.
+   * @param identity determines all entries, so that a large tree need not be hashed
+   */
+  putTree(tree: Tree, identity?: unknown[]): string {
+    const digest = identity ? `sha256:${sha256(JSON.stringify(identity))}` : treeDigest(tree.entries);
     this.#trees.set(digest, tree);
     return digest;
   }
@@ -40,12 +43,18 @@ export class MemoryArtifactStore extends TreeStore implements ArtifactStore {
       else written.push({ ...common, mode: entry.executable ? "100755" : "100644" });
     }
     if (!base) return this.putTree(Tree.from(written));
-    return this.putTree((await this.requireTree(base)).with({ written, removed: base.removed }));
+    const changes = { written, removed: base.removed };
+    return this.putTree((await this.requireTree(base)).with(changes), [base.digest, changes]);
   }
 
   async putArchive(archive: ReadableStream<Uint8Array>, { strip = 0 }: { strip?: number } = {}): Promise<string> {
     const put = (hash: string, data: Uint8Array): Promise<void> => Promise.resolve(void this.#contents.set(hash, data));
     return this.putTree(Tree.from(await unpackTar(archive, put, { limits: defaultLimits, strip })));
+  }
+
+  override async index(ref: ArtifactRef): Promise<ArtifactIndex | undefined> {
+    const index = await super.index(ref);
+    return index && { ...index, identity: ref.digest };
   }
 
   prune(): Promise<void> {

@@ -119,11 +119,11 @@ export class Tree {
    * @throws ArtifactError if a path is duplicated or nested under a file or symlink
    */
   with({ written, removed }: TreeChanges): Tree {
-    const gone = new Set(removed);
+    const gone = new Set(removed.filter((path) => this.find(path)).map((path) => this.#countBefore(path)));
     const entries: TreeEntry[] = [];
     let next = 0;
     const copyUntil = (end: number): void => {
-      for (; next < end; next++) if (!gone.has(this.entries[next]!.path)) entries.push(this.entries[next]!);
+      for (; next < end; next++) if (!gone.has(next)) entries.push(this.entries[next]!);
     };
     for (const entry of written.toSorted((a, b) => compareBytes(a.path, b.path))) {
       copyUntil(this.#countBefore(entry.path));

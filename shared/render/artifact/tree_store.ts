@@ -52,9 +52,12 @@ export abstract class TreeStore {
         return entry && toFile(entry);
       },
       isFolder: (path) => tree.isFolder(clean(path)),
-      listFiles(path) {
+      listFiles(path, filter) {
         const entry = tree.find(clean(path));
-        return (entry ? [entry] : tree.listEntries(clean(path))).map(toFile);
+        const entries = entry ? [entry] : tree.listEntries(clean(path));
+        const getDigest = (one: TreeEntry): string | undefined =>
+          one.link === undefined ? one.sha256 : toFile(one).digest;
+        return (filter ? entries.filter((one) => filter(one.path, getDigest(one))) : entries).map(toFile);
       },
     };
   }

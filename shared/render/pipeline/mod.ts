@@ -52,7 +52,7 @@ export {
   selectManagedObjects,
   wasCreatedAsHook,
 } from "./annotations/hooks.ts";
-export { cleanPath, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./files/source_files.ts";
+export { cleanPath, findFiles, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./files/source_files.ts";
 export { decodeVariable, Substitution, SubstitutionLimitError, type Variable } from "./substitute/mod.ts";
 export {
   digestSourceInputs,

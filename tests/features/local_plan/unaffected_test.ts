@@ -3,8 +3,10 @@ import * as fc from "fast-check";
 import { findUnaffectedFiles } from "../../../cli/local_plan/unaffected/find_unaffected.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { parseYaml, toYaml } from "../../../shared/base/yaml/mod.ts";
+import { MemoryArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { ListedFiles } from "../../../shared/render/pipeline/mod.ts";
 import {
+  ARGO_INPUT,
   argoApplication,
   deployment,
   type Files,
@@ -12,6 +14,7 @@ import {
   fluxHelmRelease,
   fluxKustomization,
   LocalClone,
+  NEW_TAG,
   REMOTE_URL,
   toDocuments,
 } from "../../harness/fixtures/local_plans.ts";
@@ -153,6 +156,37 @@ Deno.test("a plan converts only the edited HelmRelease of a folder, and what it 
   };
   assert.deepEqual(await listKept(before, release("shop", "2", [{ name: "db" }])), ["db", "shop"]);
 });
+
+for (
+  const [tool, files, change] of [
+    ["Flux", FLUX_INPUT, NEW_TAG],
+    ["Argo CD", ARGO_INPUT, { "cart/deployment.yaml": deployment("cart", "cart:1.1") }],
+  ] as const
+) {
+  Deno.test(`a plan of a repository for ${tool} lists no file that nothing reads`, async () => {
+    await using clone = await LocalClone.open({ ...files, "src/main.go": "package main\n" });
+    await clone.write(change);
+    const listed: string[] = [];
+    const { prototype } = MemoryArtifactStore;
+    const { index } = prototype;
+    using cleanup = new DisposableStack();
+    cleanup.defer(() => prototype.index = index);
+    prototype.index = async function (ref) {
+      const all = (await index.call(this, ref))!;
+      return {
+        ...all,
+        listFiles(...input) {
+          const found = all.listFiles(...input);
+          listed.push(...found.map(({ path }) => path));
+          return found;
+        },
+      };
+    };
+    assert.equal((await clone.report()).result, "Changed");
+    assert.ok(listed.includes(Object.keys(change)[0]!));
+    assert.deepEqual(listed.filter((path) => path.startsWith("src/")), []);
+  });
+}
 
 Deno.test("the conversion of an Application does not build a folder that has only Argo's other kinds", async () => {
   const writeFolder = (name: string, kind: string): Record<string, string> => ({

@@ -41,6 +41,6 @@ export function withoutIgnored(files: SourceFiles, rules: readonly string[] = []
       return file && isIncluded(path) ? file : undefined;
     },
     isFolder: (path) => files.isFolder(path),
-    listFiles: (path) => files.listFiles(path).filter((file) => isIncluded(file.path)),
+    listFiles: (path, hint) => files.listFiles(path, hint).filter((file) => isIncluded(file.path)),
   };
 }

@@ -2,14 +2,23 @@
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { type Clock, ExpiringCache, limitEntries, systemClock } from "../../../base/runtime/mod.ts";
-import { type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
+import {
+  type ArtifactIndex,
+  type ArtifactRef,
+  type ArtifactStore,
+  type FileFilter,
+  sha256,
+} from "../../artifact/mod.ts";
 import type { ManifestFile } from "../common/documents.ts";
-import { cleanPath, ListedFiles, type SourceFiles } from "./source_files.ts";
+import { cleanPath, findFiles, ListedFiles, type SourceFiles } from "./source_files.ts";
 
 type FileStore = Pick<ArtifactStore, "files" | "index">;
 
 /** The paths that were passed to each method of {@link SourceFiles}. Sets would need several times the memory. */
-type Reads = Record<keyof SourceFiles, readonly string[]>;
+interface Reads extends Record<keyof SourceFiles, readonly string[]> {
+  /** The listings of which only some files count. */
+  filtered?: readonly [folder: string, filter: FileFilter][];
+}
 
 export interface ReadResult<T> {
   value: T;
@@ -79,7 +88,9 @@ export class ReadCache<T> {
     const files = await listArtifact(this.artifacts, artifact);
     const latest = this.#latest.get(key);
     if (latest && await digestReads(files, latest.reads) === latest.result.digest) return latest.result;
-    const { value, reads } = await recordReads(files, compute);
+    const { value, reads: { filtered = [], ...others } } = await recordReads(files, compute);
+    // Releases store this digest, so it always covers the whole of a listed directory.
+    const reads = { ...others, listFiles: [...new Set([...others.listFiles, ...filtered.map(([folder]) => folder)])] };
     const result = { value, digest: await digestReads(files, reads), paths: listReadPaths(files, reads) };
     this.#latest.set(key, { reads, result }, { size: 10 + reads.file.length + reads.isFolder.length });
     return result;
@@ -114,12 +125,17 @@ async function recordReads<T>(
   compute: (files: SourceFiles) => Promise<T>,
 ): Promise<{ value: T; reads: Reads }> {
   const [found, probed, listed] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const filtered: [string, FileFilter][] = [];
   const value = await compute({
     file: (path) => (found.add(path), files.file(path)),
     isFolder: (path) => (probed.add(path), files.isFolder(path)),
-    listFiles: (path) => (listed.add(path), files.listFiles(path)),
+    listFiles: (path, hint) => {
+      if (!hint) return (listed.add(path), files.listFiles(path));
+      filtered.push([path, hint]);
+      return findFiles(files, path, hint);
+    },
   });
-  return { value, reads: { file: [...found], isFolder: [...probed], listFiles: [...listed] } };
+  return { value, reads: { file: [...found], isFolder: [...probed], listFiles: [...listed], filtered } };
 }
 
 /** Omits a directory that was only looked for, if a file that was read shows that it exists. */
@@ -134,16 +150,25 @@ function listReadPaths(files: SourceFiles, reads: Reads): string[] {
 }
 
 /** Repeats the reads on the files. A file counts with its content as soon as it is found or listed. */
-async function digestReads(files: SourceFiles, reads: Reads): Promise<string> {
+async function digestReads(files: SourceFiles & Pick<ArtifactIndex, "identity">, reads: Reads): Promise<string> {
   const hash = createHash("sha256");
   const add = async (request: string, found: readonly ManifestFile[]): Promise<void> => {
-    hash.update(JSON.stringify([request, found.length]));
+    let text = JSON.stringify([request, found.length]);
     for (const file of found) {
-      hash.update(JSON.stringify([file.path, file.linkedAt, file.digest ?? sha256(await file.read())]));
+      text += JSON.stringify([file.path, file.linkedAt, file.digest ?? sha256(await file.read())]);
+      // A call costs more than hashing one file's line.
+      if (text.length < 16_384) continue;
+      hash.update(text);
+      text = "";
     }
+    hash.update(text);
   };
   for (const path of reads.isFolder.toSorted()) hash.update(JSON.stringify([path, files.isFolder(path)]));
   for (const path of reads.file.toSorted()) await add(`file ${path}`, [files.file(path) ?? []].flat());
-  for (const path of reads.listFiles.toSorted()) await add(`list ${path}`, files.listFiles(path));
+  for (const path of reads.listFiles.toSorted()) {
+    if (path === "" && files.identity) hash.update(files.identity);
+    else await add(`list ${path}`, files.listFiles(path));
+  }
+  for (const [path, filter] of reads.filtered ?? []) await add(`find ${path}`, findFiles(files, path, filter));
   return `sha256:${hash.digest("hex")}`;
 }

@@ -71,7 +71,7 @@ class RenderMeter implements Disposable {
         return file && wrap(file);
       },
       isFolder: (path) => files.isFolder(path),
-      listFiles: (path) => files.listFiles(path).map(wrap),
+      listFiles: (path, hint) => files.listFiles(path, hint).map(wrap),
     };
   }
 

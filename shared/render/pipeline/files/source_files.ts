@@ -1,5 +1,5 @@
 /** Indexes and reads the source files of a render. @module */
-import { resolvePath } from "../../artifact/mod.ts";
+import { type FileFilter, resolvePath } from "../../artifact/mod.ts";
 import type { Decryptor } from "../secrets/decryption.ts";
 import type { EngineFile } from "../engine/contract.ts";
 import type { ManifestFile } from "../common/documents.ts";
@@ -13,8 +13,22 @@ export const MAX_SOURCE_BYTES = 64 * 2 ** 20;
 export interface SourceFiles {
   file(path: string): ManifestFile | undefined;
   isFolder(path: string): boolean;
-  /** Lists the files under a directory recursively. For a file path, returns only that file. */
-  listFiles(path: string): ManifestFile[];
+  /**
+   * Lists the files under a directory recursively. For a file path, returns only that file.
+   * @param hint allows omitting the files that it rejects. Use {@link findFiles} to pass one
+   */
+  listFiles(path: string, hint?: FileFilter): ManifestFile[];
+}
+
+/** Lists some of the files under a directory. An artifact does not create objects for the others. */
+export function findFiles(files: SourceFiles, folder: string, filter: FileFilter): ManifestFile[] {
+  return files.listFiles(folder, filter).filter(({ path, digest }) => filter(path, digest));
+}
+
+/** Lists the files of a directory without those of its subdirectories. */
+export function listOwnFiles(files: SourceFiles, folder: string): ManifestFile[] {
+  // A recorded read keeps the filter, so it must not refer to `files`.
+  return findFiles(files, folder, (path) => !path.includes("/", folder.length + 1));
 }
 
 export type FileDecryptor = Pick<Decryptor, "decryptFiles" | "decryptValues">;

@@ -9,7 +9,7 @@ import type { FileSettings } from "./file_settings.ts";
 import { KUSTOMIZATION_NAMES, parseText } from "../kustomize/kustomization_file.ts";
 import { createKustomizeJob, createPostRenderJob, hasChanges, withoutMissingComponents } from "../kustomize/overlay.ts";
 import type { ChartValues } from "../secrets/secret_texts.ts";
-import { type FileDecryptor, readFiles, type SourceFiles } from "../files/source_files.ts";
+import { type FileDecryptor, listOwnFiles, readFiles, type SourceFiles } from "../files/source_files.ts";
 import { readValuesFiles } from "../helm/values_files.ts";
 import { posix } from "node:path";
 import { compileGlobs, GlobError } from "../../../base/globs/mod.ts";
@@ -82,7 +82,7 @@ export async function collectFiles(
 /** @throws RenderError if the type is Helm and there is no chart */
 export function resolveRenderType(files: SourceFiles, path: string, settings: Pick<FileSettings, "type">): RenderType {
   const { type = "Auto" } = settings;
-  if (type === "Auto") return detectRenderType(files.listFiles(path).map((f) => f.path), path);
+  if (type === "Auto") return detectRenderType(listOwnFiles(files, path).map((f) => f.path), path);
   if (type === "Helm" && !files.file(path ? `${path}/Chart.yaml` : "Chart.yaml")) {
     throw createFileError(path || ".", "there is no Chart.yaml: correct the source path or render.type");
   }
@@ -124,7 +124,7 @@ async function readPlainFolder(
     if (notes.length > 0 && manifests.length + bases.size === 0) throw new RenderError(notes);
   }
   // One of Argo CD's patterns becomes several, of which not all need to match.
-  if (!settings.argocd) {
+  if (!settings.argocd && (settings.include?.length || settings.exclude?.length)) {
     notes.push(...findUnmatchedPatterns(settings, source.listFiles(path).map((file) => toRelative(file, path))));
   }
   const skipped = await listSkippedObjects(selectFiles(source, path, settings, true), selected);
@@ -148,6 +148,7 @@ async function readPlainFolder(
 
 /** Returns the subdirectories that are built with Kustomize. */
 export async function listKustomizedFolders(source: SourceFiles, path: string, settings: Settings): Promise<string[]> {
+  if (settings.recurse === false) return [];
   return [...await findKustomizations(selectFiles(source, path, settings), path)];
 }
 
@@ -162,7 +163,8 @@ function selectFiles(
   const isLinked = ({ linkedAt = "" }: ManifestFile) => linkedAt.startsWith(prefix) && linkedAt !== "";
   try {
     const isSelected = compileGlobs("spec.render", include, recurse === false ? [...exclude, "/*/"] : exclude);
-    return files.listFiles(path).filter((f) => isLinked(f) === linked && isSelected(toRelative(f, path)));
+    const listed = recurse === false ? listOwnFiles(files, path) : files.listFiles(path);
+    return listed.filter((f) => isLinked(f) === linked && isSelected(toRelative(f, path)));
   } catch (error) {
     throw error instanceof GlobError ? createFileError(path || ".", error.message) : error;
   }

@@ -11,6 +11,7 @@ import {
   ArtifactError,
   type ArtifactRef,
   type ArtifactStore,
+  type FileFilter,
   readSkippedSubmodules,
   sha256,
   SKIPPED_SUBMODULES,
@@ -182,8 +183,8 @@ class SourceWithPlaceholders implements SourceFiles {
     return this.#isRemote(path) || this.files.isFolder(path);
   }
 
-  listFiles(path: string): ManifestFile[] {
-    return this.#isRemote(path) ? [] : this.files.listFiles(path);
+  listFiles(path: string, hint?: FileFilter): ManifestFile[] {
+    return this.#isRemote(path) ? [] : this.files.listFiles(path, hint);
   }
 
   #isRemote(path: string): boolean {

@@ -43,6 +43,6 @@ export async function mountRemotes(
   return {
     file: (path) => select(path).file(path),
     isFolder: (path) => mounts.has(path) || select(path).isFolder(path),
-    listFiles: (path) => select(path).listFiles(path),
+    listFiles: (path, hint) => select(path).listFiles(path, hint),
   };
 }
