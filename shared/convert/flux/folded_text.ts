@@ -2,11 +2,12 @@
 import { stringifyJson } from "../../base/json/mod.ts";
 import { tryDecodeText } from "../../base/text/mod.ts";
 import { posix } from "node:path";
+import { KUSTOMIZATION_NAMES, listFolded } from "../../render/pipeline/mod.ts";
 import type { BuiltFolder, Checkout } from "../checkout.ts";
 import { getNamespacedName } from "../objects.ts";
 import type { Substituted } from "./variables.ts";
 
-const MAX_LINES = 100;
+const MAX_TEXTS = 100;
 
 /**
  * Adds a note to each object with a folded text (`>`) in which an indented line follows another. When Kustomize writes
@@ -16,12 +17,13 @@ export async function noteFoldedText(
   { objects, files = new Set() }: BuiltFolder,
   checkout: Checkout,
 ): Promise<Substituted[]> {
-  const lines = new Set<string>();
+  const texts = new Set<string>();
   for (const path of files) {
     const data = await checkout.file(posix.relative(checkout.root, path))?.read();
-    for (const line of listIndentedLines((data && tryDecodeText(data)) ?? "")) lines.add(line);
+    const isKustomization = KUSTOMIZATION_NAMES.includes(posix.basename(path));
+    for (const text of listFolded((data && tryDecodeText(data)) ?? "", isKustomization)) texts.add(text);
   }
-  const needles = [...lines].slice(0, MAX_LINES).map((line) => JSON.stringify(`\n${line}`).slice(1, -1));
+  const needles = [...texts].slice(0, MAX_TEXTS).map((text) => JSON.stringify(text).slice(1, -1));
   return objects.map((input) => {
     const text = needles.length > 0 ? stringifyJson(input.object) : "";
     if (!needles.some((needle) => text.includes(needle))) return input;
@@ -30,22 +32,4 @@ export async function noteFoldedText(
       `Flux adds a blank line before the indented lines of a folded text (>) in ${subject}, and Convoy does not: write it with |`;
     return { ...input, notes: [note] };
   });
-}
-
-/** Yields the first indented line of each folded text, without the indentation of the text. */
-function* listIndentedLines(text: string): Generator<string> {
-  if (!/ >[-+]?\r?$/m.test(text)) return;
-  /** The open block of text. */
-  let block: { isFolded: boolean; outer: number; depth?: number } | undefined;
-  for (const line of text.split(/\r?\n/).filter((line) => line.trim() !== "")) {
-    const depth = line.search(/\S/);
-    if (block && depth > block.outer && depth >= (block.depth ??= depth)) {
-      if (!block.isFolded || depth === block.depth) continue;
-      block.isFolded = false;
-      yield line.slice(block.depth);
-    } else {
-      const style = /[:-] ([>|])[-+]?$/.exec(line)?.[1];
-      block = style ? { isFolded: style === ">", outer: depth } : undefined;
-    }
-  }
 }

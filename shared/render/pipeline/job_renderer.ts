@@ -9,7 +9,6 @@ import { describeProblem } from "./common/error.ts";
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import { parseHelmManifests } from "./helm/application.ts";
 import { keepFinalNewlines, keepFolds, withObjects } from "./deployed_text.ts";
-import { hasReprinted } from "./reprint_objects.ts";
 import type { EarlierObject } from "./helm/keep_generated.ts";
 import type { KeptValues } from "./helm/preserve_values.ts";
 import type { GeneratedSecret } from "./secrets/generated_secrets.ts";
@@ -213,9 +212,7 @@ export class JobRenderer {
       ? base
       : undefined;
     const running = written ?? (observeOnly ? undefined : base);
-    const folded = running && hasReprinted(job, kept.outputs)
-      ? withObjects(kept, keepFolds(kept.objects, running))
-      : kept;
+    const folded = running && rendered.hasReprinted ? withObjects(kept, keepFolds(kept.objects, running)) : kept;
     return await this.#addDigests(written ? keepFinalNewlines(folded, written) : folded);
   }
 

@@ -133,3 +133,4 @@ export {
 export { withoutIgnored } from "./files/ignored_files.ts";
 export { DELETE_PATCH } from "./job/unmatched_patches.ts";
 export { keepFolds } from "./deployed_text.ts";
+export { listFolded } from "./kustomize/folded_scalars.ts";

@@ -60,10 +60,13 @@ interface RenderedObjects {
   isDeterministic: boolean;
   /** The engine's output for each chart. */
   outputs: HelmOutput[];
+  /** Whether the source has folded scalars that the tool of a converted application changes. */
+  hasReprinted?: boolean | undefined;
 }
 
 /** The objects of a Release, including hooks and prerequisites. */
-export interface RenderedRelease extends Pick<RenderedObjects, "notes" | "isDeterministic" | "outputs"> {
+export interface RenderedRelease
+  extends Pick<RenderedObjects, "notes" | "isDeterministic" | "outputs" | "hasReprinted"> {
   objects: Unstructured[];
   /** Whether the chart called `lookup` or earlier generated values were preserved. */
   dependsOnTarget: boolean;
@@ -91,7 +94,7 @@ export async function renderObjects(job: RenderJob, tools: RenderTools): Promise
     const { objects: allObjects, hooks: allHooks, notes: found, ...rest } = await renderFiles(job, tools);
     const { variables, settings } = job;
     const isKept = ({ object }: LocatedObject): boolean => !isExcluded(settings, object);
-    const objects = reprintObjects(job, allObjects.filter(isKept), rest.outputs);
+    const { objects, hasReprinted } = reprintObjects(job, allObjects.filter(isKept), rest.outputs);
     const hooks = allHooks.filter(isKept);
     if (settings.argocd) found.push(...findArgoDifferences([...objects, ...hooks].map(({ object }) => object)));
     const overlay = job.type === "Kustomize" || job.postRender ? settings.kustomize : undefined;
@@ -102,6 +105,7 @@ export async function renderObjects(job: RenderJob, tools: RenderTools): Promise
     const replaced = replaceImages([...substituted, ...substitute(hooks)], job.images, job.imagePolicies);
     return {
       ...rest,
+      hasReprinted,
       objects: replaced.objects.slice(0, substituted.length),
       hooks: replaced.objects.slice(substituted.length),
       notes: maskAll(job, tools, [...job.notes, ...unmatched, ...replaced.notes, ...found]),
@@ -125,7 +129,7 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
     const sample: Sample = { objects, generated: outputs.flatMap(({ generated }) => generated), checksums };
     return { ...rendered, objects, sample, notes: [...rendered.notes, ...problems] };
   };
-  const { objects, sample, notes, isDeterministic, outputs } = await render();
+  const { objects, sample, notes, isDeterministic, outputs, hasReprinted } = await render();
   const preserved = earlier && !isDeterministic
     ? await preserveValues(sample, {
       earlier,
@@ -151,6 +155,7 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
     notes: [...maskAll(job, tools, notes), ...findMissingTests(job.settings, objects)],
     outputs,
     isDeterministic,
+    hasReprinted,
     keptKeys: preserved?.keys ?? [],
     looksUpSecrets: outputs.some(({ lookups }) => lookups.some(({ kind }) => kind === "Secret")),
     dependsOnTarget: Boolean(preserved?.hasEarlier || (job.type === "Helm" && outputs[0]?.lookups.length)),

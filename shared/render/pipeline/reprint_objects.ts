@@ -17,23 +17,20 @@ export function reprintObjects(
   job: RenderJob,
   objects: LocatedObject[],
   outputs: readonly HelmOutput[],
-): LocatedObject[] {
+): { objects: LocatedObject[]; hasReprinted: boolean } {
   const { once, twice } = findReprinted(job, outputs);
-  if (once.size + twice.size === 0) return objects;
+  if (once.size + twice.size === 0) return { objects, hasReprinted: false };
   const reprint = (text: string): string => {
     if (twice.has(trimBreak(text))) return reprintFolded(reprintFolded(text));
     return once.has(trimBreak(text)) ? reprintFolded(text) : text;
   };
   // Only some versions of Flux post-render hooks, and a blank line could break one that has always worked.
-  return objects.map((located) =>
+  const reprinted = objects.map((located) =>
     job.type === "Helm" && hookEvents(located.object as never)
       ? located
       : { ...located, object: mapStrings(located.object, reprint) }
   );
-}
-
-export function hasReprinted(job: RenderJob, outputs: readonly HelmOutput[]): boolean {
-  return Object.values(findReprinted(job, outputs)).some(({ size }) => size > 0);
+  return { objects: reprinted, hasReprinted: true };
 }
 
 /** Returns the folded scalars that the tool changes, by the number of times that it writes them. */
