@@ -23,6 +23,7 @@ import { IdleSets } from "./idle/idle_sets.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { isSharedSnapshot, owningSetKey, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
+import { watchData } from "./sources/data_watches.ts";
 import { listReferenceOwners } from "./sources/reference_store.ts";
 import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
 import { getReleaseInformers, listInformers, type ReleaseInformers } from "../../shared/release/common/mod.ts";
@@ -60,9 +61,10 @@ async function run(ctx: RoleContext): Promise<void> {
   const previews = new PreviewRenderer(ctx);
   // The key of a preview is that of its set, followed by one more segment.
   previews.onResult = (key) => queue?.addAfter(key.slice(0, key.lastIndexOf("/")), PREVIEW_DELAY_MS);
+  using dataWatches = watchData(ctx);
   const idle = new IdleSets(ctx.clock);
   const reconciler = new ReleaseSetReconciler(
-    idle.track({ ...ctx, ...informers, writeCache, checks, previewRenderer: previews }),
+    idle.track({ ...ctx, ...informers, writeCache, checks, dataWatches, previewRenderer: previews }),
   );
   const unfollow = writeCache.follow(informers.sets);
   try {

@@ -7,6 +7,7 @@ import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import type { CheckRunner } from "./checks/mod.ts";
+import type { DataWatches } from "./sources/data_watches.ts";
 import type { ReleaseInformers } from "../../shared/release/common/mod.ts";
 import type { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
 
@@ -20,6 +21,8 @@ export interface SetDeps extends Omit<ReleaseInformers, "inventories"> {
   checks: Pick<CheckRunner, "reader" | "forget">;
   /** Without it, a Release that does not exist yet has no preview. */
   previewRenderer?: PreviewRenderer;
+  /** Without it, each poll reads the referenced ConfigMaps and Secrets. */
+  dataWatches?: DataWatches;
   sets: Informer<ReleaseSet>;
   inventories: Pick<Informer<ReleaseInventory>, "get">;
 }

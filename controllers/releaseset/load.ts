@@ -101,5 +101,6 @@ export class SetCaches {
     this.#caches.get(key)?.rollbacks.close();
     this.#caches.delete(key);
     this.snapshots.forget(key);
+    this.deps.dataWatches?.follow(key, []);
   }
 }

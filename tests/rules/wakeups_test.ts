@@ -6,11 +6,14 @@ import {
   type Release,
   RELEASE_INVENTORIES,
   RELEASES,
+  type Render,
+  RENDERS,
+  SECRETS,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { hasRolledOut, readReleaseState } from "../../shared/api/state/mod.ts";
 import type { JsonValue } from "../../shared/base/json/mod.ts";
-import type { Resource } from "../../shared/kube/client/mod.ts";
+import { type Resource, TransportError } from "../../shared/kube/client/mod.ts";
 import { inGit, type SimulatedFleet, startFleet, versioned } from "../harness/simulated_fleet.ts";
 import { SimulatedSet, step } from "../harness/simulated_set.ts";
 
@@ -129,4 +132,74 @@ Deno.test("an idle ReleaseSet reconciles only after a change of what it reads, o
   await system.advance(120);
   assert.ok((await countReconciles(system, ["releaseset"]))[0]! > before);
   assert.equal(await system.readVersions(), "2 1");
+});
+
+Deno.test("an idle ReleaseSet reads its ConfigMaps and Secrets only after a change, or while it cannot watch them", async () => {
+  await using stack = new AsyncDisposableStack();
+  let reads = 0;
+  const watches = new AbortController();
+  const fleet = await startFleet(stack, ["c1"], {
+    tamper: (inner) => ({
+      ...inner,
+      close: () => inner.close(),
+      request(request) {
+        if (/\/(configmaps|secrets)\/vars/.test(request.path) && request.method === "GET") reads++;
+        if (!/\/default\/(configmaps|secrets)\?.*watch=/.test(request.path)) return inner.request(request);
+        watches.signal.throwIfAborted();
+        return inner.request({ ...request, signal: AbortSignal.any([watches.signal, request.signal!]) });
+      },
+    }),
+    async prepare(fleet) {
+      await fleet.commit({ "web/web.yaml": versioned("web", "v${A}${B}${C}") });
+      await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "1h" } });
+      await fleet.apply(CONFIG_MAPS, "vars", { data: { A: "1" } });
+      const variablesFrom = [{ kind: "ConfigMap", name: "vars" }, { kind: "Secret", name: "vars", optional: true }];
+      await fleet.applySet(
+        "web",
+        { ...inGit("web"), render: { substitute: { variablesFrom, variables: { B: "" } } } },
+        {
+          clusters: { names: ["c1"] },
+          overrides: [{ configMap: { name: "vars-override", as: "Spec", optional: true } }],
+        },
+      );
+    },
+  });
+  const { client } = fleet.convoy;
+  const expectRevision = async (change: () => Promise<unknown>): Promise<void> => {
+    const { status } = await fleet.getSet("web");
+    await change();
+    await fleet.run(8);
+    assert.notEqual((await fleet.getSet("web")).status!.revision, status!.revision);
+  };
+  const count = async (): Promise<number[]> => [reads, ...await countReconciles(fleet, ["releaseset"])];
+  const expectIdle = async (version: string): Promise<void> => {
+    await fleet.expect({ web: version }, 45);
+    const before = await count();
+    await fleet.apply(SECRETS, "unrelated", { stringData: { version } });
+    await fleet.run(21);
+    assert.deepEqual(await count(), before);
+  };
+  const override = (C: string) => () =>
+    fleet.apply(CONFIG_MAPS, "vars-override", {
+      data: { c1: JSON.stringify({ render: { substitute: { variables: { C } } } }) },
+    });
+  await override("1")();
+  await expectIdle("v11");
+  await expectRevision(() => fleet.apply(SECRETS, "vars", { stringData: { A: "2" } }));
+  await expectIdle("v21");
+  await expectRevision(override("2"));
+  await expectIdle("v22");
+  await expectRevision(() => client.delete(SECRETS, { ...WEB, name: "vars" }));
+  await expectIdle("v12");
+
+  const listStored = async (): Promise<Render[]> =>
+    (await client.list<Render>(RENDERS, { labelSelector: "convoy.kumodo.io/references-of" })).items;
+  for (const { metadata } of await listStored()) await client.delete(RENDERS, metadata);
+  await fleet.until(async () => (await fleet.run(5), String((await listStored()).length)), /^1$/);
+  await expectIdle("v12");
+
+  watches.abort(new TransportError("Cannot reach the server: connection reset"));
+  await expectRevision(() => fleet.apply(CONFIG_MAPS, "vars", { data: { A: "3" } }));
+  await fleet.expect({ web: "v32" }, 45);
+  await expectRevision(() => fleet.apply(CONFIG_MAPS, "vars", { data: { A: "4" } }));
 });

@@ -28,19 +28,20 @@ export function findIdleDeadline(
     ...expiring.map((request) => Date.parse(request?.expiresAt ?? "")),
     ...clusters.map((one) => (readReachability(one).unreachableSince ?? NaN) + durationMs(strategy.unreachableTimeout)),
     nextWindowChange(windows, now),
+    deps.clock.now() + pass.cache.inputs.sourceCache.references.getRelistDelay(deps.clock),
   ];
   const requested = Math.min(decision.plan.requeueAt ?? Infinity, decision.fleet.removal.requeueAt ?? Infinity);
   return times.reduce((first, time) => time > now && time < first ? time : first, requested);
 }
 
-function needsPolling({ cache }: Pass, { references, sources }: CurrentInputs, { addedSince }: Decision): boolean {
+function needsPolling({ cache }: Pass, { sources }: CurrentInputs, { addedSince }: Decision): boolean {
   const { writer, soakTimer, differences, inputs: { sourceCache } } = cache;
   // The timers of soak periods and of `deletionDelay` advance with each reconcile.
   return soakTimer.isRunning || addedSince !== undefined ||
     // Recent and rejected writes expire.
     writer.written.size > 0 || writer.rejected.size > 0 ||
-    // ConfigMaps, Secrets and their stored copies are read again when their caches expire.
-    Boolean(references?.size) || sourceCache.references.listNames().length > 0 ||
+    // The set keeps its previous inputs during a short wait.
+    sources.isBrief === true ||
     // The next reconcile continues with these pins.
     sourceCache.inPlace !== undefined ||
     // An artifact can become readable without a change of its source.

@@ -28,7 +28,8 @@ export class IdleSets {
   /** Returns the dependencies that a reconciler must use. A new one does not compile until it is classified here. */
   track(deps: SetDeps): SetDeps {
     const recorder = this.#recorder;
-    const { heartbeats, checks, previewRenderer } = deps;
+    const { heartbeats, checks, dataWatches, previewRenderer } = deps;
+    const getVersion = dataWatches && recorder.trackFunction("dataWatches", dataWatches.getVersion);
     const tracked: { [K in keyof Required<SetDeps>]: SetDeps[K] } = {
       sets: recorder.track("sets", deps.sets),
       releases: recorder.track("releases", deps.releases),
@@ -53,6 +54,14 @@ export class IdleSets {
           const read = checks.reader(set, find);
           // A check stops when nothing reads it.
           return (request) => (recorder.discard(), read(request));
+        },
+      },
+      dataWatches: dataWatches && {
+        follow: dataWatches.follow,
+        getVersion(namespace, id) {
+          const version = getVersion!(namespace, id);
+          if (version === "unknown") recorder.discard();
+          return version;
         },
       },
       // Each new result enqueues its set.

@@ -1,7 +1,8 @@
 /** Reads what a set would build its Releases from now: its items, ConfigMaps, Clusters and source revisions. @module */
-import { type Cluster, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { type Cluster, type ConfigMap, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { readReferenceVersion } from "../../../shared/render/inputs/mod.ts";
 import { formatReference, type ReferenceVersions } from "../../../shared/api/state/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { Child } from "../../../shared/hub/parent/mod.ts";
 import {
   type DesiredRelease,
@@ -13,16 +14,13 @@ import {
   type ResolvedSources,
   resolveSet,
   SetRevision,
-  viewHub,
 } from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../deps.ts";
 import { describeChild } from "../sources/parent.ts";
+import { type DataObjects, ReferencedObjects } from "../sources/referenced_objects.ts";
 import { resolveSources } from "../sources/resolve_sources.ts";
 import type { SnapshotUses } from "../sources/shared_snapshots.ts";
 import { SourceCache } from "../sources/source_cache.ts";
-
-/** How long the ConfigMaps that overrides reference are cached, unless a sync is requested. */
-const CONFIG_MAP_TTL_MS = 10_000;
 
 export interface CurrentInputs {
   candidate: SetRevision;
@@ -57,7 +55,9 @@ export interface InputWait {
 export class InputReader {
   readonly sourceCache: SourceCache;
   readonly #cache = new ResolutionCache();
-  #hub: { at: number; basis: string; view: HubView } | undefined;
+  readonly #overrides = new ReferencedObjects();
+  /** The generation and the sync request for which the ConfigMaps of the overrides were last read. */
+  #basis: string | undefined;
 
   constructor(set: ReleaseSet, uses: SnapshotUses) {
     this.sourceCache = new SourceCache(set, uses);
@@ -70,7 +70,13 @@ export class InputReader {
     selected: readonly Cluster[],
     signal: AbortSignal,
   ): Promise<CurrentInputs | InputWait> {
-    const view = { ...this.#viewHub(deps, set), listClusters: () => selected };
+    const maps = await this.#readOverrides(deps, set, signal);
+    const view: HubView = {
+      ...deps,
+      listClusters: () => selected,
+      getConfigMap: (_, name) =>
+        Promise.resolve(maps.get(formatReference({ kind: "ConfigMap", name })) as ConfigMap | undefined),
+    };
     const result = await resolveSet(view, set, { cache: this.#cache, signal });
     if ("error" in result) return { reason: "WaitingForSource", message: result.error };
     const { resolved, listing, desired } = result;
@@ -87,10 +93,8 @@ export class InputReader {
       };
     }
     const references = new Map(sources.references);
-    for (const name of set.spec.overrides?.flatMap(({ configMap }) => configMap?.name ?? []) ?? []) {
-      const map = await view.getConfigMap(set.metadata.namespace!, name, signal);
-      references.set(formatReference({ kind: "ConfigMap", name }), readReferenceVersion(map));
-    }
+    for (const [id, map] of maps) references.set(id, readReferenceVersion(map));
+    deps.dataWatches?.follow(keyOf(set), [...references.keys()]);
     return {
       references,
       candidate: SetRevision.capture(resolved, selected, desired, sources.pins),
@@ -104,13 +108,13 @@ export class InputReader {
     };
   }
 
-  /** A view reads each ConfigMap once, so it is replaced when they have to be read again. */
-  #viewHub(deps: SetDeps, { metadata }: ReleaseSet): HubView {
-    const now = deps.clock.monotonic();
+  /** The ConfigMaps may have been changed together with the set, or just before a sync request. */
+  async #readOverrides(deps: SetDeps, { metadata, spec }: ReleaseSet, signal: AbortSignal): Promise<DataObjects> {
     const basis = `${metadata.generation} ${metadata.annotations?.[SYNC_REQUESTED_AT]}`;
-    if (this.#hub?.basis !== basis || now - this.#hub.at >= CONFIG_MAP_TTL_MS) {
-      this.#hub = { at: now, basis, view: viewHub(deps) };
-    }
-    return this.#hub.view;
+    const names = spec.overrides?.flatMap(({ configMap }) => configMap?.name ?? []) ?? [];
+    const references = names.map((name) => ({ kind: "ConfigMap" as const, name }));
+    const maps = await this.#overrides.read(deps, metadata.namespace!, references, basis !== this.#basis, signal);
+    this.#basis = basis;
+    return maps;
   }
 }

@@ -39,6 +39,11 @@ export class ReferenceStore {
     return [...this.#stored.keys()];
   }
 
+  /** Returns the time in ms until {@link open} lists the Renders again, or Infinity if there are none. */
+  getRelistDelay(clock: Clock): number {
+    return this.#stored.size > 0 ? this.#listedAt + RELIST_MS - clock.monotonic() : Infinity;
+  }
+
   /** Discards what is known about the stored Renders, which a restore replaces. */
   reset(): void {
     this.#stored.clear();

@@ -1,10 +1,11 @@
-/** Polls the ConfigMaps and Secrets that the Releases of a set reference. @module */
+/** Reads the ConfigMaps and Secrets that the Releases of a set reference. @module */
 import { formatReference } from "../../../shared/api/state/mod.ts";
-import { type Clock, inParallel } from "../../../shared/base/runtime/mod.ts";
-import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
+import { inParallel } from "../../../shared/base/runtime/mod.ts";
+import { ignoreNotFound, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { DATA_RESOURCES, type DataReference } from "../../../shared/render/inputs/mod.ts";
+import type { PinDeps } from "./types.ts";
 
-/** Shorter than the interval of an idle set's reconciles, so that each of them notices a change. */
+/** Applies to objects without a working watch. It is shorter than the interval of polls, so that each notices a change. */
 const CACHE_MS = 5_000;
 /** More objects of one kind are read with a single list request. */
 const MAX_GETS = 20;
@@ -23,15 +24,21 @@ export class ReferencedObjects {
 
   /** Returns the same map until one of the objects changes. @param refresh bypasses the cache */
   async read(
-    { client, clock }: { client: KubeClient; clock: Clock },
+    { client, clock, dataWatches }: Pick<PinDeps, "client" | "clock" | "dataWatches">,
     namespace: string,
     references: readonly DataReference[],
     refresh: boolean,
     signal: AbortSignal,
   ): Promise<DataObjects> {
     const now = clock.monotonic();
-    const isComplete = references.every((reference) => this.#objects.has(formatReference(reference)));
-    if (!refresh && isComplete && now - this.#readAt < CACHE_MS) return this.#objects;
+    const ids = new Set(references.map(formatReference));
+    const isComplete = ids.size === this.#objects.size && ids.isSubsetOf(this.#objects);
+    const isCurrent = ([id, object]: [string, DataObject | undefined]): boolean => {
+      const version = dataWatches?.getVersion(namespace, id) ?? "unknown";
+      if (version === "unknown") return now - this.#readAt < CACHE_MS;
+      return version === (object?.metadata.resourceVersion ?? "absent");
+    };
+    if (!refresh && isComplete && this.#objects.entries().every(isCurrent)) return this.#objects;
     const objects = new Map<string, DataObject | undefined>();
     for (const [kind, group] of Map.groupBy(references, ({ kind }) => kind)) {
       const names = [...new Set(group.map(({ name }) => name))];
@@ -45,7 +52,7 @@ export class ReferencedObjects {
         objects.set(formatReference({ kind, name }), object);
       });
     }
-    const isSame = isComplete && objects.size === this.#objects.size &&
+    const isSame = isComplete &&
       objects.entries().every(([id, object]) => getVersion(object) === getVersion(this.#objects.get(id)));
     if (!isSame) this.#objects = objects;
     this.#readAt = now;

@@ -81,7 +81,7 @@ export async function resolveSources(
     ) {
       // The wait is short, so return the previous result. The status then does not show the new commit yet, and does
       // not switch to WaitingForSource and back.
-      return cache.last.result;
+      return { ...cache.last.result, isBrief: true };
     } else waiting = objects.message;
   }
   const problems = [...pins.values()].flatMap((pin) => "message" in pin ? pin.message : []);

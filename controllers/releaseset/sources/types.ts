@@ -10,6 +10,7 @@ import type {
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { InputStore } from "../../../shared/render/pipeline/mod.ts";
+import type { DataWatches } from "./data_watches.ts";
 import type { SourceCache } from "./source_cache.ts";
 
 export type Registries = Readonly<Record<RequestedArtifact["kind"], Informer<HelmRegistry | OCIRegistry>>>;
@@ -22,5 +23,6 @@ export interface PinDeps {
   repositories: Informer<GitRepository>;
   registries: Registries;
   listGrants: GrantLister;
+  dataWatches?: DataWatches | undefined;
   sourceCache: SourceCache;
 }

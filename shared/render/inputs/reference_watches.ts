@@ -61,10 +61,10 @@ export class ReferenceWatches {
     else this.#followed.delete(release);
   }
 
-  /** Returns a text that changes whenever the watch reports a change of the object. */
+  /** Returns a text that changes whenever the watch reports a change of the object, or "unknown" without a working watch. */
   getVersion(object: WatchedObject): string {
     const { informer } = this.#scopes.get(scopeId(object)) ?? {};
-    if (!informer?.synced) return "unknown";
+    if (!informer?.synced || informer.isLost) return "unknown";
     return informer.get(`${object.namespace}/${object.name}`)?.version ?? "absent";
   }
 
