@@ -87,7 +87,7 @@ async function run(ctx: RoleContext): Promise<void> {
         return [
           exportConditions(ctx.metrics, informers.sets),
           pruneDownloads(ctx),
-          ...addEventHandlers(informers, reconciler, enqueue),
+          ...addEventHandlers(informers, reconciler, idle, enqueue),
           idle.start(enqueue),
         ];
       },
@@ -103,6 +103,7 @@ async function run(ctx: RoleContext): Promise<void> {
 function addEventHandlers(
   { sets, releases, clusters, repositories, registries, grants }: Informers,
   reconciler: ReleaseSetReconciler,
+  idle: IdleSets,
   enqueue: Enqueue,
 ): (() => void)[] {
   const enqueueAll = (found: ReleaseSet[]) => found.forEach((set) => enqueue.addAfter(keyOf(set), DEBOUNCE_MS));
@@ -125,6 +126,8 @@ function addEventHandlers(
   const isOwnWrite = (release: Release): boolean =>
     findOwningSets(sets, release).some((set) => reconciler.takeOwnWrite(set, release));
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
+  const listReaders = ({ metadata }: KubeObject): ReleaseSet[] =>
+    idle.selectAffected(listInNamespace(sets, metadata.namespace ?? ""));
   const enqueueReaders = (old: GitRepository | undefined, repository: GitRepository): void => {
     const isOnlyCommit = old !== undefined && hasSameDetails(old, repository);
     if (!equalJson(old?.status?.handledSyncRequests, repository.status?.handledSyncRequests)) {
@@ -142,7 +145,7 @@ function addEventHandlers(
       return;
     }
     const since = isOnlyCommit ? old.status?.artifact : undefined;
-    for (const set of listInNamespace(sets, repository.metadata.namespace ?? "")) {
+    for (const set of listReaders(repository)) {
       // A commit can also reach a set through its items or its values.
       const paths = since && !set.spec.items && !set.status?.references && set.status?.reads?.[keyOf(repository)];
       const delay = !paths ? DEBOUNCE_MS : arePathsUnchanged(repository, paths, since) ? UNAFFECTED_DELAY_MS : 0;
@@ -176,11 +179,11 @@ function addEventHandlers(
     repositories.addHandler({ onAdd: (repository) => enqueueReaders(undefined, repository), onUpdate: enqueueReaders }),
     ...Object.values(registries).map((informer) =>
       informer.addHandler({
-        onAdd: enqueueNamespace,
+        onAdd: (registry) => enqueueAll(listReaders(registry)),
         onUpdate(old, registry) {
           const [before, after] = [old, registry]
             .map(({ status }) => [status?.artifacts, status?.dependencies, status?.handledSyncRequests]);
-          if (!equalJson(before, after)) enqueueNamespace(registry);
+          if (!equalJson(before, after)) enqueueAll(listReaders(registry));
         },
       })
     ),

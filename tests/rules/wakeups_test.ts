@@ -1,6 +1,9 @@
 /** Counts the reconciles that each kind of write causes in the Release controller, in the drift and health loops, and of a ReleaseSet. */
 import assert from "node:assert/strict";
 import {
+  API_VERSION,
+  type Cluster,
+  CLUSTERS,
   CONFIG_MAPS,
   GIT_REPOSITORIES,
   type Release,
@@ -14,6 +17,7 @@ import {
 import { hasRolledOut, readReleaseState } from "../../shared/api/state/mod.ts";
 import type { JsonValue } from "../../shared/base/json/mod.ts";
 import { type Resource, TransportError } from "../../shared/kube/client/mod.ts";
+import { installRoot } from "../features/reporting/commit_cases.ts";
 import { inGit, type SimulatedFleet, startFleet, versioned } from "../harness/simulated_fleet.ts";
 import { SimulatedSet, step } from "../harness/simulated_set.ts";
 
@@ -202,4 +206,39 @@ Deno.test("an idle ReleaseSet reads its ConfigMaps and Secrets only after a chan
   await expectRevision(() => fleet.apply(CONFIG_MAPS, "vars", { data: { A: "3" } }));
   await fleet.expect({ web: "v32" }, 45);
   await expectRevision(() => fleet.apply(CONFIG_MAPS, "vars", { data: { A: "4" } }));
+});
+
+Deno.test("an idle ReleaseSet does not reconcile for the approval, the sync or the sources of another", async () => {
+  await using stack = new AsyncDisposableStack();
+  const fleet = await startFleet(stack, ["c1", "c2"], {
+    tamper: (transport) => transport,
+    async prepare(fleet) {
+      const spec = { clusters: { names: ["c1", "c2"] }, template: { spec: inGit("web") } };
+      await fleet.commit({
+        "web/web.yaml": versioned("web", "1"),
+        "hub/web.yaml": JSON.stringify({ apiVersion: API_VERSION, kind: "ReleaseSet", metadata: WEB, spec }),
+        "db/db.yaml": versioned("db", "1"),
+      });
+      await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
+    },
+  });
+  const { client } = fleet.convoy;
+  await installRoot(fleet);
+  await fleet.expect({ web: "1 1" }, 60);
+  // These are the effects of another set on the objects that both read.
+  const changes: Record<string, () => Promise<unknown>> = {
+    "a new Release on a cluster": () => fleet.applyRelease("db", "c2", inGit("db")),
+    "a fetch without a new commit": () => fleet.cli("sync", "db"),
+    "a sync of the parent": () => fleet.cli("sync", "root", "--no-fetch"),
+    "another repository": () => fleet.apply(GIT_REPOSITORIES, "other", { spec: fleet.platform.sources.specs.git }),
+  };
+  const added: Record<string, number> = {};
+  for (const [name, change] of Object.entries(changes)) {
+    const [before = 0] = await countReconciles(fleet, ["releaseset"]);
+    await change();
+    await fleet.run(20);
+    added[name] = (await countReconciles(fleet, ["releaseset"]))[0]! - before;
+  }
+  assert.deepEqual(added, Object.fromEntries(Object.keys(changes).map((name) => [name, 0])));
+  assert.equal((await client.get<Cluster>(CLUSTERS, { ...WEB, name: "c2" })).status!.releases, 2);
 });

@@ -1,5 +1,5 @@
 /** Covers the inputs of a reconcile that are in no informer cache: the clock, artifacts and the set's own caches. @module */
-import { clusterKey, durationMs } from "../../../shared/api/mod.ts";
+import { clusterKey, durationMs, pendingSetFetch } from "../../../shared/api/mod.ts";
 import { nextWindowChange } from "../../../shared/api/releaseset/mod.ts";
 import { readReachability } from "../../../shared/releaseset/members/member_state.ts";
 import type { Decision } from "../decide.ts";
@@ -34,12 +34,14 @@ export function findIdleDeadline(
   return times.reduce((first, time) => time > now && time < first ? time : first, requested);
 }
 
-function needsPolling({ cache }: Pass, { sources }: CurrentInputs, { addedSince }: Decision): boolean {
+function needsPolling({ set, cache }: Pass, { sources }: CurrentInputs, { addedSince }: Decision): boolean {
   const { writer, soakTimer, differences, inputs: { sourceCache } } = cache;
   // The timers of soak periods and of `deletionDelay` advance with each reconcile.
   return soakTimer.isRunning || addedSince !== undefined ||
     // Recent and rejected writes expire.
     writer.written.size > 0 || writer.rejected.size > 0 ||
+    // The sweep ignores the sync requests that sources have handled.
+    pendingSetFetch(set) !== undefined ||
     // The set keeps its previous inputs during a short wait.
     sources.isBrief === true ||
     // The next reconcile continues with these pins.

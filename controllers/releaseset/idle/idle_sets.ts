@@ -1,5 +1,7 @@
 /** Replaces the polls of idle sets with one sweep, which enqueues a set only if a reconcile could have another result. @module */
+import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { Action, Enqueue } from "../../../shared/kube/controller/mod.ts";
 import type { SetDeps } from "../deps.ts";
 import { type Read, ReadRecorder } from "./read_recorder.ts";
@@ -85,6 +87,12 @@ export class IdleSets {
     if (!reads || until - this.clock.now() <= IDLE_MS) return action;
     this.#sets.set(key, { reads, since, until });
     return { await: "change" };
+  }
+
+  /** Omits the idle sets whose reads are still current. */
+  selectAffected(sets: readonly ReleaseSet[]): ReleaseSet[] {
+    const isCurrent = this.#recorder.startCheck();
+    return sets.filter((set) => !this.#sets.get(keyOf(set))?.reads.every(isCurrent));
   }
 
   /** Starts the sweeps, and returns a function that stops them. */

@@ -1,6 +1,7 @@
 /** Records what a reconcile reads from caches, and tells later whether those reads would give the same results. @module */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { keyOf, type KubeObject, listenForRequests } from "../../../shared/kube/client/mod.ts";
+import { identifyState } from "./identify_state.ts";
 
 type Argument = string | KubeObject | undefined;
 
@@ -8,7 +9,7 @@ export interface Read {
   /** Identifies the cache, its member and the arguments. */
   id: string;
   repeat(): unknown;
-  /** A list is stored as a Set, because a resync changes its order. */
+  /** Holds the values of {@link identifyState}. A list is stored as a Set, because a resync changes its order. */
   result: unknown;
 }
 
@@ -39,7 +40,7 @@ export class ReadRecorder {
   }
 
   /**
-   * Returns a view that records every property read and method call. Results are compared by identity.
+   * Returns a view that records every property read and method call. Results are compared with {@link identifyState}.
    * @param overrides replaces the methods that have side effects
    */
   track<T extends object>(name: string, cache: T, overrides: Partial<T> = {}): T {
@@ -84,7 +85,8 @@ export class ReadRecorder {
     for (const arg of args) id += ` ${typeof arg === "object" ? `${keyOf(arg)} ${arg.metadata.resourceVersion}` : arg}`;
     let read = this.#latest.get(id);
     if (!read || !hasResult(read, result)) {
-      this.#latest.set(id, read = { id, repeat, result: Array.isArray(result) ? new Set(result) : result });
+      const state = Array.isArray(result) ? new Set(result.map(identifyState)) : identifyState(result);
+      this.#latest.set(id, read = { id, repeat, result: state });
     }
     reads.add(read);
     return result;
@@ -96,6 +98,6 @@ function toArray(result: unknown): unknown {
 }
 
 function hasResult({ result: known }: Read, result: unknown): boolean {
-  if (!(known instanceof Set) || !Array.isArray(result)) return known === result;
-  return known.size === result.length && result.every((object) => known.has(object));
+  if (!(known instanceof Set) || !Array.isArray(result)) return known === identifyState(result);
+  return known.size === result.length && result.every((object) => known.has(identifyState(object)));
 }

@@ -33,6 +33,7 @@ export async function recordAttempts(
   }
   // A set without a commit needs no log.
   if (attempts.every(({ first, last }) => first.length + last.length === 0)) return undefined;
+  if (attempts.length <= known.length) return formatCommitLog(attempts);
   const related = [{ ...set, status }, deps.releases.get(getOwner(set)?.release ?? "") ?? []].flat();
-  return formatCommitLog(attempts.length > known.length ? await trimAttempts(deps, related, attempts) : attempts);
+  return formatCommitLog(await trimAttempts(deps, related, attempts));
 }
