@@ -1,6 +1,7 @@
 /** The steps of one reconcile of a ReleaseSet, in order. @module */
 import { SetOrder } from "../../shared/releaseset/order/mod.ts";
 import { pendingSetFetch, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
+import { RESTORED_SET_MESSAGE } from "../../shared/api/state/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
@@ -49,8 +50,12 @@ export class ReleaseSetReconciler {
     const set = deps.writeCache.newest(cached);
     const informers = [deps.releases, deps.clusters, deps.grants, deps.repositories, ...Object.values(deps.registries)];
     if (awaitsRestore(set, informers, deps.repositories)) {
-      const message = "Restored from a backup; waiting for the sources to be fetched";
-      return await this.#wait(set, { reason: "WaitingForSource", message }, RELIST_POLL_MS, signal);
+      return await this.#wait(
+        set,
+        { reason: "WaitingForSource", message: RESTORED_SET_MESSAGE },
+        RELIST_POLL_MS,
+        signal,
+      );
     }
     const pass = await load(deps, this.#caches.get(key, set), set, signal);
     if (pass.revisions.isRestoring) return { after: this.#markBusy(set) };

@@ -17,6 +17,7 @@ import {
   formatStepFlags,
   getRolloutCondition,
   isNewerRevision,
+  isPendingFetch,
   isReachedBySet,
   isUnfinishedRollback,
   isUnrenderedEntry,
@@ -98,8 +99,8 @@ async function describeMissedChange(deps: FreezeDeps, release: Release): Promise
 /** Says why the set cannot make a revision of its newest commit, which no step then knows about. */
 async function describeUnreadInputs(deps: FreezeDeps, set: ReleaseSet): Promise<string | undefined> {
   const { reason, message = "" } = getRolloutCondition(set) ?? {};
-  const isWaiting = reason === "WaitingForSource" && !parseAwaitedParent(message);
-  const failure = isWaiting || reason === "LimitExceeded"
+  const isBlocked = reason === "WaitingForSource" && !isPendingFetch(message) && !parseAwaitedParent(message);
+  const failure = isBlocked || reason === "LimitExceeded"
     ? message
     : await describeFailedRepository(set, (key) => getRepository(deps, key));
   if (failure) return `its newest revision could not be fetched or rendered (${failure})`;

@@ -156,6 +156,13 @@ export function parseAwaitedParent(message: string): string | undefined {
   return /^Waiting for Release (\S+), which manages /.exec(message)?.[1];
 }
 
+export const RESTORED_SET_MESSAGE = "Restored from a backup; waiting for the sources to be fetched";
+
+/** Whether a set's `WaitingForSource` reports a fetch that has no result yet. A failed one has its cause after a colon. */
+export function isPendingFetch(message: string): boolean {
+  return message === RESTORED_SET_MESSAGE || (message.startsWith("Waiting for ") && !message.includes(": "));
+}
+
 /** Returns the reason of the first failed cluster, from the message of a set's history entry. */
 export function parseStepFailureReason(message: string): string | undefined {
   return /^(?:Failed on|No cluster of the current step) [^;]*; (\w+): /.exec(message)?.[1];
