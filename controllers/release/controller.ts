@@ -9,6 +9,7 @@ import {
   SYSTEM_NAMESPACE,
   tenantKey,
 } from "../../shared/api/mod.ts";
+import { awaitsReturn } from "../../shared/api/state/mod.ts";
 import { SYNC_ANNOTATION } from "../../shared/kube/controller/mod.ts";
 import { MissingDependencyCache } from "../../shared/render/pipeline/mod.ts";
 import { SopsProgram } from "../../shared/render/sops/mod.ts";
@@ -108,6 +109,10 @@ export const releaseRole: Role = {
           const release = informers.releases.get(key);
           const cluster = release && informers.clusters.get(clusterKey(release));
           return Math.floor((getRateLimit(cluster?.spec)?.qps ?? Infinity) / QPS_PER_WORKER);
+        },
+        hasPriority(key) {
+          const release = informers.releases.get(key);
+          return release !== undefined && awaitsReturn(release, clock.now());
         },
         syncAnnotation: SYNC_ANNOTATION,
         addHandlers: (enqueue) => [

@@ -12,6 +12,7 @@ import {
   SYNC_REQUESTED_AT,
   watchGrants,
 } from "../../shared/api/mod.ts";
+import { hasUnfinishedRollback } from "../../shared/api/state/mod.ts";
 import { type Action, type Enqueue, findCondition } from "../../shared/kube/controller/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
@@ -73,6 +74,10 @@ async function run(ctx: RoleContext): Promise<void> {
       informer: informers.sets,
       syncAnnotation: SYNC_REQUESTED_AT,
       waitForInformers: listInformers(informers),
+      hasPriority(key) {
+        const set = informers.sets.get(key);
+        return set !== undefined && hasUnfinishedRollback(set, ctx.clock.now());
+      },
       async reconcile(key, { signal }): Promise<Action> {
         if (key !== SNAPSHOTS_KEY) return await idle.run(key, () => reconciler.reconcile(key, signal));
         return await reconciler.snapshots.deleteUnused(signal) ? { await: "change" } : { after: CLEANUP_DELAY_MS };

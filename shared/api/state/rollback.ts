@@ -1,6 +1,7 @@
 /** What a Release can be rolled back from, and what its pin has undone. @module */
 import type { Release } from "../kinds/types.ts";
 import { activeRender, findOpenRollback, type RenderRow } from "../queries/active_render.ts";
+import { findSetReturn } from "../queries/set_renders.ts";
 import { activePin } from "./expiry.ts";
 
 /** With these reasons of `Applied`, the newest change has not reached the cluster. */
@@ -26,6 +27,12 @@ export function findRollbackOrigin(release: Pick<Release, "spec" | "status">, no
   const pinned = pin &&
     release.status?.renders?.findLast((row) => row.renderRef === pin.renderRef || row.revision === pin.revision);
   return pinned ?? activeRender(release.status);
+}
+
+/** Whether a pin or the Release's set has selected a stored Render whose rollout has not started. */
+export function awaitsReturn(release: Release, now: number): boolean {
+  return findRollbackOrigin(release, now)?.renderRef !== activeRender(release.status)?.renderRef ||
+    findSetReturn(release) !== undefined;
 }
 
 /** Whether a plain pin has replaced the Render of the source, which its end deploys again. */

@@ -59,6 +59,8 @@ export interface ControllerOptions<T extends KubeObject> {
   client?: Pick<KubeClient, "isSaturated">;
   /** Assigns a key to a queue partition. See {@link ./work_queue.ts WorkQueueOptions}. */
   partitionOf?: (key: string) => string;
+  /** Selects the keys that go before routine work. See {@link ./work_queue.ts WorkQueueOptions}. */
+  hasPriority?: (key: string) => boolean;
   /** Strict limit per partition, as set by `--workers-per-cluster`. @default 2, which can grow to half the pool */
   partitionBudget?: number | undefined;
   /** Returns a further limit on the growth of the default budget, for the partition of a key. */

@@ -14,6 +14,8 @@ export interface WorkQueueOptions {
   metrics?: Metrics;
   /** Returns the partition of a key within its namespace. Called each time the key is enqueued. @default a single partition */
   partitionOf?: (key: string) => string;
+  /** Gives a key priority, whatever has enqueued it. Called each time the key is added. */
+  hasPriority?: (key: string) => boolean;
   /** Maximum number of keys of one partition that are processed concurrently. @default no limit */
   partitionBudget?: number;
   /** Lets a partition exceed its budget while it finishes keys quickly and other partitions have workers to spare. */
@@ -119,6 +121,7 @@ export class WorkQueue {
    */
   add(key: string, priority = false): void {
     if (this.#closed) return;
+    priority ||= this.#options.hasPriority?.(key) ?? false;
     const waiting = this.#waiting.get(key);
     if (waiting) {
       const { partition } = waiting;

@@ -198,6 +198,10 @@ export function isUnfinishedRollback(set: SetState, { step, revision, rollbackTo
     set.status?.history?.findLast((entry) => entry.step === step)?.result === "Progressing");
 }
 
+export function hasUnfinishedRollback(set: SetState, now: number): boolean {
+  return listActivePins(set, now).some((pin) => isUnfinishedRollback(set, pin));
+}
+
 function locate(set: SetState, record: SetRecord, now: number): Position {
   const { passed: all = [], unproven, failure, step } = record;
   const pin = listActivePins(set, now).find((pin) => pin.step === step);
