@@ -23,15 +23,16 @@ interface SearchOptions {
 }
 
 /**
- * Returns the matching objects, and an error for each kind that could not be listed across the cluster.
+ * Returns the matching objects, the kinds that were listed across the cluster, and an error for each that could not be.
  * @throws TargetError, TransportError when the target cannot be reached
  */
 export async function listLabeled(
   target: Target,
   { labelSelector, signal, includeKind = () => true, namespaces = [] }: SearchOptions,
-): Promise<{ objects: LabeledObject[]; listErrors: string[] }> {
+): Promise<{ objects: LabeledObject[]; listed: Resource[]; listErrors: string[] }> {
   const reader = new ClusterReader(target, signal);
   const objects: LabeledObject[] = [];
+  const listed: Resource[] = [];
   const listErrors: string[] = [];
   const list = async (resource: Resource, namespace?: string): Promise<StatusError | undefined> => {
     try {
@@ -44,14 +45,15 @@ export async function listLabeled(
   };
   await inParallel((await listServedKinds(target)).filter(includeKind), async ({ group, kind }) => {
     const resource = await target.resourceFor({ group, kind });
-    const error = resource && await list(resource);
-    if (!error) return;
+    if (!resource) return;
+    const error = await list(resource);
+    if (!error) return void listed.push(resource);
     listErrors.push(`${group}/${kind}: ${error.message}`);
     if (error.code === 403 && resource.namespaced) {
       for (const namespace of namespaces) await list(resource, namespace);
     }
   }, MAX_CONCURRENT_LISTS);
-  return { objects, listErrors };
+  return { objects, listed, listErrors };
 }
 
 async function listServedKinds(target: Target): Promise<GroupKind[]> {

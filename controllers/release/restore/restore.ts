@@ -36,8 +36,9 @@ import { activePin } from "../../../shared/api/state/mod.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
 import { currentArtifact } from "../../../shared/release/render/source.ts";
 import type { DesiredState } from "../../../shared/release/desired/mod.ts";
-import { findUntracked, type Recovery } from "../../../shared/release/changes/untracked.ts";
+import type { Recovery } from "../../../shared/release/changes/untracked.ts";
 import type { Outcome } from "../status/outcome.ts";
+import { findUntrackedAfterRestore } from "./cluster_search.ts";
 import { describeReverts, hasSpecFromBackup, type Risk } from "./reverts.ts";
 
 const APPLY_SPEC = "Apply the current spec";
@@ -84,7 +85,7 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
       : await describeReverts(ctx, desired);
     if (risk) return needsConfirmation(release, risk.effect, risk.remedy ?? describeRemedy(release, desired));
   }
-  const untracked = await findUntracked(ctx);
+  const untracked = await findUntrackedAfterRestore(ctx);
   const find = createManifestFinder(desired.objects, release, { hooks: true });
   // Untracked objects that the Render lacks would be pruned. If the Render is pinned or is the backup's own, they
   // probably come from a newer spec that the backup lacks, so all are at risk. Otherwise, only those with data are.
@@ -121,7 +122,7 @@ export async function checkRetirement(
   { target }: ConnectedCluster,
 ): Promise<Blocked | undefined> {
   if (!isUnchecked(ctx.release)) return undefined;
-  const untracked = await findUntracked({ ...ctx, target });
+  const untracked = await findUntrackedAfterRestore({ ...ctx, target });
   const count = untracked.entries.length + managedEntries(ctx.inventory()).length;
   const isFromBackup = (getRestoreState(ctx.release)?.requests?.desiredState ?? "Retired") === "Retired";
   if (count > 0 && isFromBackup && !isConfirmed(ctx.release)) {
@@ -145,7 +146,7 @@ export async function checkDeletion(ctx: ReconcileContext): Promise<Blocked | un
   if (!ctx.inventory()) return undefined;
   await catchTargetErrors(
     release,
-    async () => accept(ctx, await findUntracked({ ...ctx, target: await getTarget(ctx) })),
+    async () => accept(ctx, await findUntrackedAfterRestore({ ...ctx, target: await getTarget(ctx) })),
   );
 }
 

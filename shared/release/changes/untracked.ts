@@ -1,7 +1,7 @@
 /** Rebuilds a deleted inventory from the owner labels on the target cluster. @module */
 import { checkGrantedObject, type Release } from "../../api/mod.ts";
 import { OWNER_LABEL, wasApplied } from "../../cluster/apply/mod.ts";
-import type { Target } from "../../cluster/target/mod.ts";
+import type { GroupKind, Target } from "../../cluster/target/mod.ts";
 import type { Resource, Unstructured } from "../../kube/client/mod.ts";
 import { runsToCompletion, wasCreatedAsHook } from "../../render/pipeline/mod.ts";
 import {
@@ -23,9 +23,18 @@ export interface Recovery {
   listErrors: string[];
 }
 
-/** Finds the objects that have the Release's owner label but are not in its inventory. Lists every kind of the target. */
-export async function findUntracked(ctx: Uses<"release" | "target" | "signal" | "inventory">): Promise<Recovery> {
-  const { entries, hooks, listErrors } = await findByOwnerLabel(ctx.release, ctx.target, ctx.signal, false);
+/** Finds the objects that have the Release's owner label but are not in its inventory. By default, lists every kind. */
+export async function findUntracked(
+  ctx: Uses<"release" | "target" | "signal" | "inventory">,
+  includeKind?: (kind: GroupKind) => boolean,
+): Promise<Recovery> {
+  const { entries, hooks, listErrors } = await findByOwnerLabel(
+    ctx.release,
+    ctx.target,
+    ctx.signal,
+    false,
+    includeKind,
+  );
   const inventory = ctx.inventory();
   const tracked = new Set([...managedEntries(inventory), ...recordedHooks(inventory).map(hookObject)].map(entryId));
   const isUntracked = (entry: ManagedEntry) => !tracked.has(entryId(entry));
@@ -43,9 +52,10 @@ export async function findByOwnerLabel(
   target: Target,
   signal: AbortSignal,
   hooks = true,
+  includeKind: (kind: GroupKind) => boolean = () => true,
 ): Promise<Recovery> {
   const labelSelector = `${OWNER_LABEL}=${release.metadata.uid}`;
-  const { objects, listErrors } = await listLabeled(target, { labelSelector, signal });
+  const { objects, listErrors } = await listLabeled(target, { labelSelector, signal, includeKind });
   const found: Recovery = { entries: [], hooks: [], listErrors };
   for (const { object, resource } of objects) {
     // Controllers copy labels to the objects that they create, so only applied objects count.

@@ -1,0 +1,60 @@
+/**
+ * Lets the restored Releases of a cluster share one search of all its kinds. A Release applies nothing before its check,
+ * so an earlier search shows every kind that can have objects with its owner label. It then lists only those kinds.
+ * @module
+ */
+import { getRestoreState } from "../../../shared/api/mod.ts";
+import { OWNER_LABEL } from "../../../shared/cluster/apply/mod.ts";
+import { type GroupKind, type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
+import { listLabeled } from "../../../shared/hub/mod.ts";
+import { findUntracked, type Recovery } from "../../../shared/release/changes/untracked.ts";
+import type { Uses } from "../context.ts";
+
+const MAX_AGE_MS = 60_000;
+
+/** For each kind that could be listed, the UIDs of the Releases that have objects of it. */
+type Owners = Map<string, Set<string | undefined>>;
+
+interface Search {
+  /** Identifies the restore, and the state of the cluster that a restore of its own replaces. */
+  basis: string;
+  expiresAt: number;
+  owners: Promise<Owners>;
+}
+
+const searches = new WeakMap<Target, Search>();
+
+type Context = Uses<"release" | "target" | "signal" | "inventory" | "clock">;
+
+/** Has the result of {@link findUntracked} for a Release that has not changed its cluster since the restore. */
+export async function findUntrackedAfterRestore(ctx: Context): Promise<Recovery> {
+  const { metadata, spec } = ctx.release;
+  // The target of a parent also includes the hub.
+  if (spec.hub) return await findUntracked(ctx);
+  const owners = await joinSearch(ctx);
+  return await findUntracked(ctx, (kind) => owners.get(formatKind(kind))?.has(metadata.uid) ?? true);
+}
+
+function joinSearch({ release, target: confined, clock, signal }: Context): Promise<Owners> {
+  const target = unconfined(confined);
+  const basis = `${getRestoreState(release)?.revision} ${target.epoch}`;
+  const known = searches.get(target);
+  if (known?.basis === basis && known.expiresAt > clock.monotonic()) return known.owners;
+  const search: Search = { basis, expiresAt: Infinity, owners: listOwners(target, signal) };
+  search.owners.then(() => search.expiresAt = clock.monotonic() + MAX_AGE_MS, () => search.expiresAt = -Infinity);
+  searches.set(target, search);
+  return search.owners;
+}
+
+async function listOwners(target: Target, signal: AbortSignal): Promise<Owners> {
+  const { objects, listed } = await listLabeled(target, { labelSelector: OWNER_LABEL, signal });
+  const owners: Owners = new Map(listed.map((kind) => [formatKind(kind), new Set()]));
+  for (const { resource, object } of objects) {
+    owners.get(formatKind(resource))?.add(object.metadata.labels?.[OWNER_LABEL]);
+  }
+  return owners;
+}
+
+function formatKind({ group, kind }: GroupKind): string {
+  return `${group}/${kind}`;
+}
