@@ -10,11 +10,12 @@ import type { SetDeps } from "./deps.ts";
 import { execute } from "./execute.ts";
 import { findIdleDeadline } from "./idle/idle_deadline.ts";
 import { IDLE_MS, type Outcome } from "./idle/idle_sets.ts";
-import { listAbandonedSnapshots, listSharedSnapshots, listSnapshots } from "./indexes.ts";
+import { listAbandonedSnapshots } from "./indexes.ts";
 import { load, type Pass, SetCaches } from "./load.ts";
 import { StepCycles } from "./observe/step_cycles.ts";
 import { report, writeStatus } from "./report.ts";
 import { canContinue, resolveNewest } from "./resolve.ts";
+import { awaitSnapshots } from "./restored_sources.ts";
 import type { InputWait } from "./revisions/current_inputs.ts";
 import { deleteAbandonedSnapshots } from "./sources/delete_unused_pins.ts";
 import { hasUnlistedImage } from "./sources/images.ts";
@@ -49,7 +50,10 @@ export class ReleaseSetReconciler {
     if (!cached || cached.metadata.deletionTimestamp) return await this.#forget(key, signal);
     const set = deps.writeCache.newest(cached);
     const informers = [deps.releases, deps.clusters, deps.grants, deps.repositories, ...Object.values(deps.registries)];
-    if (awaitsRestore(set, informers, deps.repositories)) {
+    const restoredAt = set.status?.restoreRevision;
+    const isOutdated = restoredAt !== undefined && !haveRelisted(informers, restoredAt);
+    const pass = isOutdated ? undefined : await load(deps, this.#caches.get(key, set), set, signal);
+    if (!pass || await awaitSnapshots(deps, pass)) {
       return await this.#wait(
         set,
         { reason: "WaitingForSource", message: RESTORED_SET_MESSAGE },
@@ -57,7 +61,6 @@ export class ReleaseSetReconciler {
         signal,
       );
     }
-    const pass = await load(deps, this.#caches.get(key, set), set, signal);
     if (pass.revisions.isRestoring) return { after: this.#markBusy(set) };
 
     const newest = await resolveNewest(deps, pass);
@@ -113,20 +116,4 @@ export class ReleaseSetReconciler {
     await deleteAbandonedReferences(client, key, signal);
     return { await: "change" };
   }
-}
-
-/**
- * Whether a set that was restored from a backup must wait for the informers to relist and for its Git snapshots to be
- * fetched. The set would otherwise replace a snapshot that has no artifact yet, which starts a rollout.
- */
-function awaitsRestore(
-  set: ReleaseSet,
-  informers: Parameters<typeof haveRelisted>[0],
-  repositories: SetDeps["repositories"],
-): boolean {
-  const { metadata: { namespace }, status } = set;
-  if (status?.restoreRevision === undefined) return false;
-  const shared = listSharedSnapshots(repositories).filter(({ metadata }) => metadata.namespace === namespace);
-  return !haveRelisted(informers, status.restoreRevision) ||
-    [...listSnapshots(repositories, set), ...shared].some((r) => !r.status?.conditions);
 }

@@ -9,13 +9,13 @@ export function requestedAt({ metadata }: KubeObject): string {
 }
 
 /**
- * Enqueues a source when its fetch annotation changes, since the controller itself reacts only to spec changes. Returns
- * a function that removes the handler.
+ * Enqueues a source with priority when its fetch annotation changes, since the controller itself reacts only to spec changes.
+ * Returns a function that removes the handler.
  */
 export function watchFetchRequests<T extends KubeObject>(sources: Informer<T>, enqueue: Enqueue): () => void {
   return sources.addHandler({
     onUpdate(old, source) {
-      if (requestedAt(source) !== "" && requestedAt(source) !== requestedAt(old)) enqueue.add(keyOf(source));
+      if (requestedAt(source) !== "" && requestedAt(source) !== requestedAt(old)) enqueue.add(keyOf(source), true);
     },
   });
 }

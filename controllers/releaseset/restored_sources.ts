@@ -1,0 +1,32 @@
+/** The wait of a restored set for its Git snapshots, which have lost their artifacts. @module */
+import { FETCH_REQUESTED_AT, GIT_REPOSITORIES } from "../../shared/api/mod.ts";
+import { hasUnfinishedRollback } from "../../shared/api/state/mod.ts";
+import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
+import type { SetDeps } from "./deps.ts";
+import { listSnapshots } from "./indexes.ts";
+import type { Pass } from "./load.ts";
+import { findSharedSnapshots } from "./sources/shared_snapshots.ts";
+
+/**
+ * Whether a restored set has a snapshot whose fetch has no result yet. The set would otherwise replace that snapshot,
+ * which starts a rollout. For a rollback, it requests its fetches, so that they go before those of other sets.
+ */
+export async function awaitSnapshots(
+  { client, repositories }: Pick<SetDeps, "client" | "repositories">,
+  { set, cache, now, signal }: Pass,
+): Promise<boolean> {
+  const { restoreRevision, sources = [] } = set.status ?? {};
+  if (restoreRevision === undefined) return false;
+  const shared = findSharedSnapshots(repositories, set, cache.inputs.sourceCache.uses.names);
+  const snapshots = [...listSnapshots(repositories, set), ...shared].filter(({ status }) => !status?.conditions);
+  const followed = sources.flatMap(({ kind, namespace = set.metadata.namespace, name }) =>
+    kind === "GitRepository" && repositories.get(`${namespace}/${name}`) || []
+  );
+  const request = `rollback-${restoreRevision}`;
+  for (const { metadata, status } of hasUnfinishedRollback(set, now) ? [...followed, ...snapshots] : []) {
+    if (status?.conditions || metadata.annotations?.[FETCH_REQUESTED_AT] === request) continue;
+    const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: request } } };
+    await ignoreNotFound(client.patch(GIT_REPOSITORIES, metadata, { type: "merge", body }, { signal }));
+  }
+  return snapshots.length > 0;
+}
