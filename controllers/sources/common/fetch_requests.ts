@@ -1,5 +1,5 @@
 /** Handles the `fetch-requested-at` annotation, with which a webhook or a user triggers a fetch. @module */
-import { FETCH_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { FETCH_REQUESTED_AT, ROLLBACK_FETCH } from "../../../shared/api/mod.ts";
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../../shared/kube/client/mod.ts";
 
@@ -14,6 +14,10 @@ export function requestedAt({ metadata }: KubeObject): string {
  */
 export function watchFetchRequests<T extends KubeObject>(sources: Informer<T>, enqueue: Enqueue): () => void {
   return sources.addHandler({
+    // The request of a rollback can precede the start of this controller.
+    onAdd(source) {
+      if (requestedAt(source) === ROLLBACK_FETCH) enqueue.add(keyOf(source), true);
+    },
     onUpdate(old, source) {
       if (requestedAt(source) !== "" && requestedAt(source) !== requestedAt(old)) enqueue.add(keyOf(source), true);
     },

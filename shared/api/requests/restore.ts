@@ -8,6 +8,9 @@ import { RESTORED } from "../resources.ts";
 /** Setting this Release annotation to "true" accepts the changes that `RestoreBlocked` reports. */
 export const RESTORE_CONFIRMED = "convoy.kumodo.io/restore-confirmed";
 
+/** The fetch annotation with which a restored ReleaseSet asks for the sources that its rollback waits for. */
+export const ROLLBACK_FETCH = "rollback-after-restore";
+
 const restoreState = z.object({
   /** A list with an older resourceVersion predates the restore. */
   revision: z.number(),
