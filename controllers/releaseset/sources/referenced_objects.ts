@@ -1,9 +1,9 @@
 /** Reads the ConfigMaps and Secrets that the Releases of a set reference. @module */
 import { formatReference } from "../../../shared/api/state/mod.ts";
-import { inParallel } from "../../../shared/base/runtime/mod.ts";
-import { ignoreNotFound, type KubeObject } from "../../../shared/kube/client/mod.ts";
+import { type Clock, inParallel } from "../../../shared/base/runtime/mod.ts";
+import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { DATA_RESOURCES, type DataReference } from "../../../shared/render/inputs/mod.ts";
-import type { PinDeps } from "./types.ts";
+import type { DataWatches } from "./data_watches.ts";
 
 /** Applies to objects without a working watch. It is shorter than the interval of polls, so that each notices a change. */
 const CACHE_MS = 5_000;
@@ -24,7 +24,7 @@ export class ReferencedObjects {
 
   /** Returns the same map until one of the objects changes. @param refresh bypasses the cache */
   async read(
-    { client, clock, dataWatches }: Pick<PinDeps, "client" | "clock" | "dataWatches">,
+    { client, clock, dataWatches }: { client: KubeClient; clock: Clock; dataWatches?: DataWatches | undefined },
     namespace: string,
     references: readonly DataReference[],
     refresh: boolean,

@@ -14,14 +14,18 @@ import {
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
 import { inParallel } from "../../../shared/base/runtime/mod.ts";
-import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
+import { type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { isSharedSnapshot } from "../../../shared/releaseset/names.ts";
 import { listPinnedValues, type SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
-import type { SetDeps } from "../deps.ts";
 import { listInNamespace, listMembers, listRepositoryReleases, listSharedSnapshots } from "../indexes.ts";
 import { deleteIfUnchanged } from "../members.ts";
 
-type Deps = Pick<SetDeps, "client" | "releases" | "repositories" | "sets">;
+interface Deps {
+  client: KubeClient;
+  releases: Informer<Release>;
+  repositories: Informer<GitRepository>;
+  sets: Informer<ReleaseSet>;
+}
 
 /** The cached snapshots whose deletion has started. No set may begin to use one. */
 const deleted = new WeakSet<GitRepository>();
