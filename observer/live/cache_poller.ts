@@ -1,31 +1,59 @@
 /** Polls cached state whose changes trigger no reconcile. @module */
-import { backoffDelay, type Clock } from "../../shared/base/runtime/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 
-const BACKOFF = { minMs: 25, maxMs: 1_000, jitter: 0 };
+const FIRST_POLL_MS = 25;
+const SWEEP_MS = 1_000;
 
-/** Holds at most one check per key. A check costs far less than a reconcile, so it can run much more often. */
+type Check = () => boolean;
+
+/**
+ * Holds at most one check per key. A check costs far less than a reconcile, so it can run much more often. Its interval
+ * doubles up to one second. It then shares one timer with the others, because a timer costs more than a check, and every
+ * Release in the controller's backlog has one.
+ */
 export class CachePoller {
   readonly #cancels = new Map<string, () => void>();
+  readonly #swept = new Map<string, Check>();
+  #cancelSweep: (() => void) | undefined;
   #isClosed = false;
 
   constructor(private readonly clock: Clock, private readonly enqueue: (key: string) => void) {}
 
   /** Enqueues the key as soon as `check` is true. Replaces the key's previous check. */
-  set(key: string, check: (() => boolean) | undefined, attempts = 0): void {
+  set(key: string, check: Check | undefined, delayMs: number = FIRST_POLL_MS): void {
     this.#cancels.get(key)?.();
     this.#cancels.delete(key);
+    this.#swept.delete(key);
     if (!check || this.#isClosed) return;
+    if (delayMs >= SWEEP_MS) {
+      this.#swept.set(key, check);
+      return this.#scheduleSweep();
+    }
     const poll = (): void => {
-      if (!check()) return this.set(key, check, attempts + 1);
+      if (!check()) return this.set(key, check, 2 * delayMs);
       this.#cancels.delete(key);
       this.enqueue(key);
     };
-    this.#cancels.set(key, this.clock.after(backoffDelay(attempts, BACKOFF), poll));
+    this.#cancels.set(key, this.clock.after(delayMs, poll));
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#cancelSweep?.();
     for (const cancel of this.#cancels.values()) cancel();
     this.#cancels.clear();
+    this.#swept.clear();
+  }
+
+  #scheduleSweep(): void {
+    this.#cancelSweep ??= this.clock.after(SWEEP_MS, () => {
+      this.#cancelSweep = undefined;
+      this.#swept.forEach((check, key) => {
+        if (!check()) return;
+        this.#swept.delete(key);
+        this.enqueue(key);
+      });
+      if (this.#swept.size > 0) this.#scheduleSweep();
+    });
   }
 }

@@ -167,15 +167,19 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
     if (!results) return { after: UNSYNCED_RETRY_MS };
     const report = await this.observer.report(ctx, results);
     if (typeof report === "number") return { after: report };
-    const after = await this.#writeReport(ctx, report);
-    return { after, awaitsApply: report.awaitsApply || awaitsEmptyRender(ctx.release, ctx.inventory) };
+    const { after, isInBacklog } = await this.#writeReport(ctx, report);
+    return { after, awaitsApply: isInBacklog || report.awaitsApply || awaitsEmptyRender(ctx.release, ctx.inventory) };
   }
 
-  /** Writes the inventory, and then the condition unless that write is delayed. Returns the requeue delay in ms. */
-  async #writeReport(ctx: ObserverContext<Cache>, report: Report): Promise<number> {
+  /**
+   * Writes the inventory, and then the condition unless that write is delayed. Returns the requeue delay in ms, and whether
+   * the write waits for the controller's first reconcile of the Release.
+   */
+  async #writeReport(ctx: ObserverContext<Cache>, report: Report): Promise<{ after: number; isInBacklog: boolean }> {
     const { clock, writer } = this.deps;
     const { key, release, inventory, entries, cache } = ctx;
     let after = report.after;
+    let isInBacklog = false;
     if (release.metadata.deletionTimestamp) {
       this.#recordWrite(cache, inventory && await report.writeInventory(inventory, []));
     } else {
@@ -185,14 +189,15 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
       const latest = writer.writeCache.newest(release);
       const maxMs = selectObserverDelay(latest, this.observer.conditionType, report.condition, phase);
       // Reporting that nothing is applied yet would cost two writes for every Release in the controller's backlog.
-      if (phase === "Starting" && !findCondition(latest.status?.conditions, "Applied")) this.#throttle.forget(key);
-      const delay = this.#throttle.delay(key, maxMs, clock.monotonic());
+      isInBacklog = maxMs > 0 && phase === "Starting" && !findCondition(latest.status?.conditions, "Applied");
+      if (isInBacklog) this.#throttle.forget(key);
+      const delay = isInBacklog ? Infinity : this.#throttle.delay(key, maxMs, clock.monotonic());
       if (delay === 0) this.#recordWrite(cache, await report.writeCondition());
       after = Math.min(after, unmonitored.after, delay || Infinity);
     }
     this.#failures.forget(key);
     if (!report.hasInheritedResults) this.markAssessed(key);
-    return after;
+    return { after, isInBacklog };
   }
 
   /** Sets the condition to Unknown if the hub keeps rejecting the results. */

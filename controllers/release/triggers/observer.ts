@@ -35,6 +35,8 @@ export const onStalenessChange: Trigger = ({ heartbeats, releases }, enqueue) =>
   return [heartbeats.onChange(() => {
     const states = new Map<string, string>();
     for (const release of releases.list()) {
+      // A Release without a status is still in the backlog. Its first reconcile reads the current staleness.
+      if (!release.status?.conditions) continue;
       if (!isUnfinished(release) && release.spec.drift.mode !== "Correct") continue;
       const key = keyOf(release);
       states.set(key, [heartbeats.describeStale("health", release), heartbeats.describeStale("drift", release)].join());
