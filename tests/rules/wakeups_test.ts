@@ -103,6 +103,26 @@ Deno.test("a write wakes only the loops that act on it, and a status write wakes
   assert.deepEqual(counted, Object.fromEntries(WRITES.map(([name, , expected]) => [name, expected])));
 });
 
+Deno.test("a Release in the controller's backlog causes no health reconciles until the controller reaches it", async () => {
+  await using stack = new AsyncDisposableStack();
+  const fleet = await startFleet(stack, ["c1"], {
+    tamper: (transport) => transport,
+    prepare: (fleet) => fleet.apply(GIT_REPOSITORIES, "apps", { spec: fleet.platform.sources.specs.git }),
+  });
+  fleet.convoy.killProcess("manager");
+  await fleet.apply(RELEASES, "web", { spec: { cluster: { name: "c1" }, source: { git: { repository: "missing" } } } });
+  await fleet.run(5);
+  const before = await countReconciles(fleet, ["health"]);
+  await fleet.run(130);
+  assert.deepEqual(await countReconciles(fleet, ["health"]), before);
+
+  // The Release gets no inventory, so only its status shows that the controller has reached it.
+  fleet.convoy.startProcess("manager");
+  await fleet.run(10);
+  const { status } = await fleet.convoy.client.get<Release>(RELEASES, WEB);
+  assert.equal(status?.conditions?.find(({ type }) => type === "Healthy")?.status, "Unknown");
+});
+
 Deno.test("an idle ReleaseSet reconciles only after a change of what it reads, or at a deadline", async () => {
   await using system = await SimulatedSet.start({ steps: [step("staging"), step("prod")] });
   const expectIdle = async (state: string): Promise<void> => {
