@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import net from "node:net";
 import tls from "node:tls";
-import { type Clock, systemClock } from "../runtime/mod.ts";
+import { type Clock, startPeerTimeout, systemClock } from "../runtime/mod.ts";
 import { socketAddress } from "./address.ts";
 import type { HostPolicy } from "./host_policy.ts";
 import { type Environment, ProxyError } from "./proxy.ts";
@@ -57,7 +57,8 @@ export async function openSocket(url: URL, options: ConnectOptions, signal?: Abo
     return socket;
   };
   const step = <T>(promise: Promise<T>): Promise<T> => Promise.race([promise, failed.promise]);
-  const stopTimer = clock.after(
+  const stopTimer = startPeerTimeout(
+    clock,
     connectTimeoutMs,
     () => failed.reject(new NetworkTimeoutError(`no connection within ${connectTimeoutMs / 1000} s`)),
   );

@@ -38,6 +38,21 @@ export const systemClock: Clock = {
   },
 };
 
+const TIMEOUT_PARTS = 4;
+
+/**
+ * Like {@link Clock.after}, for a peer's time to respond. It counts in parts, so that a pause of this process, as for a
+ * garbage collection, uses up only one of them. A response that arrived meanwhile is then read in time.
+ */
+export function startPeerTimeout(clock: Clock, ms: number, onTimeout: () => void): () => void {
+  let cancel: () => void;
+  const wait = (parts: number): void => {
+    cancel = clock.after(ms / TIMEOUT_PARTS, parts > 1 ? () => wait(parts - 1) : onTimeout);
+  };
+  wait(TIMEOUT_PARTS);
+  return () => cancel();
+}
+
 /** Resolves after `ms` milliseconds on the given clock. Rejects with the signal's reason if aborted. */
 export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -3,7 +3,7 @@ import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { sleep } from "../../base/runtime/mod.ts";
 import { TransportError } from "../client/mod.ts";
 import { captureLogger, createTinyServer, type TinyServer } from "../../../tests/support/base/mod.ts";
-import { type Lease, runLeaderElection } from "./mod.ts";
+import { type Lease, LEASES, runLeaderElection } from "./mod.ts";
 
 interface Candidate {
   leading: boolean;
@@ -207,7 +207,10 @@ Deno.test("overlapping role sets run each role once, and never next to a holder 
   assert.equal(getLease(server).spec?.holderIdentity, "b");
   // Version 0.1.0 replaces the spec and keeps the annotations.
   for (let renewal = 0; renewal < 10; renewal++) {
-    getLease(server).spec = { holderIdentity: "old", renewTime: String(renewal) };
+    await server.client.update(LEASES, {
+      ...getLease(server),
+      spec: { holderIdentity: "old", renewTime: String(renewal) },
+    });
     await expectAfter(2_000, []);
   }
   getLease(server).spec = { holderIdentity: "" };
@@ -236,14 +239,28 @@ Deno.test("runLeaderElection() neither takes a role early nor late when the wall
   }
 });
 
-Deno.test("runLeaderElection() stays the leader if each renewal takes less than half of the deadline", async () => {
+Deno.test("runLeaderElection() stays the leader if each request takes less than half of the deadline", async () => {
   const clock = new FakeClock();
   const server = createTinyServer();
-  const get: typeof server.client.get = async (...args) => (await sleep(clock, 4_500), server.client.get(...args));
-  const a = startCandidate({ ...server, client: { ...server.client, get } }, clock, "a");
+  const { get, update } = server.client;
+  const slowly = <F extends (...args: never[]) => unknown>(send: F) =>
+    (async (...args) => (await sleep(clock, 4_500), send(...args))) as F;
+  const a = startCandidate(
+    { ...server, client: { ...server.client, get: slowly(get), update: slowly(update) } },
+    clock,
+    "a",
+  );
   await clock.advance(60_000);
   assert.deepEqual([a.leading, a.terms], [true, 1]);
   a.stop();
   await clock.advance(20_000);
   await a.done;
+});
+
+Deno.test("runLeaderElection() creates its Lease again if it was deleted", async () => {
+  const { clock, server, a, end } = await startElection();
+  server.objects.delete("leases/convoy/convoy-observer");
+  await clock.advance(30_000);
+  assert.deepEqual([a.leading, a.terms, getLease(server).spec?.holderIdentity], [true, 1, "a"]);
+  await end();
 });

@@ -26,6 +26,8 @@ export class LeaseLock {
   hasWritten = false;
   /** Expiry is measured from when a renewal was first seen locally, on the monotonic clock, to tolerate clock skew. */
   #observed = new Map<string, RoleHolder & { expiresAt: number }>();
+  /** The result of the last write, if no other candidate held a role. The next update then needs no read, as in client-go. */
+  #soleLease: Lease | undefined;
 
   constructor(private readonly options: LeaseLockOptions, private readonly durationMs: number) {}
 
@@ -38,9 +40,12 @@ export class LeaseLock {
     const cancel = this.options.clock.after(timeoutMs, onTimeout);
     try {
       for (let conflicts = 0;; conflicts++) {
+        const known = this.#soleLease;
+        this.#soleLease = undefined;
         try {
-          return await this.#tryHold(choose, abort.signal);
+          return await this.#tryHold(choose, known, abort.signal);
         } catch (error) {
+          if (known && hasReason(error, "NotFound")) continue;
           // Invalid means that a test operation of the patch failed.
           const isRace = ["Conflict", "AlreadyExists", "Invalid"].some((reason) => hasReason(error, reason));
           if (!isRace || conflicts >= MAX_CONFLICTS) throw error;
@@ -58,11 +63,11 @@ export class LeaseLock {
     return Math.min(...[...this.#observed.values()].map(({ expiresAt }) => expiresAt - now).filter((ms) => ms > 0));
   }
 
-  async #tryHold(choose: Choose, signal: AbortSignal): Promise<Claims> {
+  async #tryHold(choose: Choose, known: Lease | undefined, signal: AbortSignal): Promise<Claims> {
     const { client, clock, namespace, name, identity } = this.options;
     const now = clock.monotonic();
     const renewTime = formatMicroTime(clock.now());
-    const stored = await ignoreNotFound(client.get<Lease>(LEASES, { namespace, name }, { signal }));
+    const stored = known ?? await ignoreNotFound(client.get<Lease>(LEASES, { namespace, name }, { signal }));
     // The holders of a deleted Lease are still running, so their last observed renewals stay valid.
     if (stored) this.#observe(stored);
     const holders = new Map<string, RoleHolder>(
@@ -80,11 +85,12 @@ export class LeaseLock {
     // Both writes fail if the holders have changed since the read, so only one of two racing candidates succeeds. An
     // update also fails if another holder has only renewed, which could starve one of many shards.
     const body = stored && free.values().some(Boolean) && createRenewalPatch(stored, lease);
-    this.#observe(
-      body
-        ? await client.patch<Lease>(LEASES, { namespace, name }, { type: "json", body }, { signal })
-        : await client[stored ? "update" : "create"](LEASES, lease, { signal }),
-    );
+    const written = body
+      ? await client.patch<Lease>(LEASES, { namespace, name }, { type: "json", body }, { signal })
+      : await client[stored ? "update" : "create"](LEASES, lease, { signal });
+    this.#observe(written);
+    // A shard reads first, to notice a new one before it chooses its buckets.
+    if (free.size > 0 && holders.size === free.size && !free.values().some(Boolean)) this.#soleLease = written;
     return free;
   }
 

@@ -2,7 +2,7 @@
 import http2 from "node:http2";
 import type { TransportRequest, TransportResponse } from "../contract.ts";
 import { LostConnectionError, markNotProcessed } from "./http_errors.ts";
-import type { Clock } from "../../../base/runtime/mod.ts";
+import { type Clock, startPeerTimeout } from "../../../base/runtime/mod.ts";
 import { joinChunks, streamLines } from "./lines.ts";
 
 const { NGHTTP2_CANCEL, NGHTTP2_NO_ERROR, NGHTTP2_REFUSED_STREAM } = http2.constants;
@@ -165,7 +165,8 @@ export class Http2Connection {
     const { clock, pingIntervalMs, pingTimeoutMs } = this.#timing;
     this.#stopPing = clock.after(pingIntervalMs, () => {
       if (this.#session.destroyed) return;
-      this.#stopPing = clock.after(
+      this.#stopPing = startPeerTimeout(
+        clock,
         pingTimeoutMs,
         () => this.destroy(new LostConnectionError(`no response to a ping within ${pingTimeoutMs / 1000} s`)),
       );

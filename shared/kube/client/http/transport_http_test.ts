@@ -5,6 +5,7 @@ import https from "node:https";
 import net, { type AddressInfo } from "node:net";
 import tls from "node:tls";
 import { createTestCa, eventually } from "../../../../tests/support/base/mod.ts";
+import { systemClock } from "../../../base/runtime/mod.ts";
 import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
 import { startProxy } from "../../../../tests/support/base/proxies.ts";
 import {
@@ -307,6 +308,24 @@ Deno.test("httpTransport() detects a dead peer with pings", async () => {
   transport.close();
   for (const socket of sockets) socket.destroy();
   await new Promise((resolve) => relay.close(resolve));
+});
+
+Deno.test("httpTransport() does not count a pause of its own process against a ping", async () => {
+  await using server = await serve("h2", (_request, response) => void response.end());
+  const timers = new Set<() => void>();
+  const clock = {
+    ...systemClock,
+    after: (_: number, run: () => void) => (timers.add(run), () => void timers.delete(run)),
+  };
+  const transport = connect(server.url, { clock });
+  const send = async () => await (await transport.request({ method: "GET", path: "/" })).text();
+  await send();
+  const [session] = server.sessions;
+  // The first round sends the ping. After the pause, every timer is due before the acknowledgement is read.
+  for (let round = 0; round < 2; round++) for (const run of [...timers]) timers.delete(run) && run();
+  await send();
+  assert.deepEqual([...server.sessions].map((open) => open === session), [true]);
+  transport.close();
 });
 
 Deno.test("httpTransport() stays connected while pings are acknowledged", async () => {
