@@ -1,11 +1,15 @@
 /** Applies and deletes the Releases and GitRepositories of a set. No other module writes them for the set. @module */
 import {
   API_VERSION,
+  FETCH_REQUESTED_AT,
   formatSetRenders,
+  GIT_REPOSITORIES,
+  type GitRepository,
   type Release,
   RELEASE_SET,
   RELEASES,
   type ReleaseSet,
+  ROLLBACK_FETCH,
   SET_ITEM,
   SET_NEXT,
   SET_RENDERS,
@@ -16,6 +20,7 @@ import {
 } from "../../shared/api/mod.ts";
 import {
   hasReason,
+  ignoreNotFound,
   ignoreReasons,
   type KubeClient,
   type KubeObject,
@@ -110,6 +115,16 @@ export async function annotateRelease(
     if (!hasReason(error, "NotFound", "Conflict")) throw error;
     return false;
   }
+}
+
+/** Asks for the fetch of a GitRepository that a rollback waits for. Does nothing if it was deleted. */
+export async function requestRollbackFetch(
+  client: KubeClient,
+  { metadata }: GitRepository,
+  signal: AbortSignal,
+): Promise<void> {
+  const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: ROLLBACK_FETCH } } };
+  await ignoreNotFound(client.patch(GIT_REPOSITORIES, metadata, { type: "merge", body }, { signal }));
 }
 
 /** Deletes a Release or GitRepository. Does nothing if it was changed or deleted since it was cached. */

@@ -1,10 +1,10 @@
 /** The wait of a restored set for its Git snapshots, which have lost their artifacts. @module */
-import { FETCH_REQUESTED_AT, GIT_REPOSITORIES, ROLLBACK_FETCH } from "../../shared/api/mod.ts";
+import { FETCH_REQUESTED_AT, ROLLBACK_FETCH } from "../../shared/api/mod.ts";
 import { hasUnfinishedRollback } from "../../shared/api/state/mod.ts";
-import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import { listSnapshots } from "./indexes.ts";
 import type { Pass } from "./load.ts";
+import { requestRollbackFetch } from "./members.ts";
 import { findSharedSnapshots } from "./sources/shared_snapshots.ts";
 
 /**
@@ -22,10 +22,10 @@ export async function awaitSnapshots(
   const followed = sources.flatMap(({ kind, namespace = set.metadata.namespace, name }) =>
     kind === "GitRepository" && repositories.get(`${namespace}/${name}`) || []
   );
-  for (const { metadata, status } of hasUnfinishedRollback(set, now) ? [...followed, ...snapshots] : []) {
+  for (const repository of hasUnfinishedRollback(set, now) ? [...followed, ...snapshots] : []) {
+    const { metadata, status } = repository;
     if (status?.conditions || metadata.annotations?.[FETCH_REQUESTED_AT] === ROLLBACK_FETCH) continue;
-    const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: ROLLBACK_FETCH } } };
-    await ignoreNotFound(client.patch(GIT_REPOSITORIES, metadata, { type: "merge", body }, { signal }));
+    await requestRollbackFetch(client, repository, signal);
   }
   return snapshots.length > 0;
 }
