@@ -76,12 +76,12 @@ const WORKLOADS: Record<string, Failure> = {
 const HOOKS: Record<string, Failure> = {
   "failed-hook": { kind: "Job", container: exit(5), expected: /container app failed with exit code 5/ },
   "pod-hook": { kind: "Pod", container: exit(6), pod: { restartPolicy: "Never" }, expected: /exit code 6/ },
-  // The Job controller deletes this Pod when it gives up.
+  // The Job controller deletes this Pod when it gives up. The first restart is immediate, so a lower limit would race with the search.
   "restarting-hook": {
     kind: "Job",
     container: exit(7),
     pod: { restartPolicy: "OnFailure" },
-    spec: { backoffLimit: 1 },
+    spec: { backoffLimit: 3 },
     expected: /exit code 7/,
   },
   "stuck-hook": { kind: "Job", namespace: QUOTA, expected: /timed out .*exceeded quota/ },
