@@ -60,8 +60,11 @@ export class Fleet {
   listContents({ cluster, item }: ObservedMember): Map<string, string[]> {
     this.#clusters ??= new Map(this.input.clusters.map(({ object }) => [object.metadata.name, object]));
     const contents = new Map<string, string[]>();
+    const selected = this.#clusters.get(cluster);
+    // A Release that has lost its Grant stays a member, but the set may not read its Cluster.
+    if (!selected) return contents;
     for (const [id, revision] of this.revisions) {
-      const { content } = revision.resolveCluster(this.#clusters.get(cluster)!).find((one) => one.item === item) ?? {};
+      const { content } = revision.resolveCluster(selected).find((one) => one.item === item) ?? {};
       if (content && "digest" in content) contents.getOrInsert(content.digest, []).push(id);
     }
     return contents;

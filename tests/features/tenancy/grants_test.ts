@@ -9,6 +9,7 @@ import {
   type Release,
   RELEASE_SETS,
   RELEASES,
+  type ReleaseSet,
 } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type Resource } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
@@ -73,4 +74,43 @@ Deno.test("a shared registry fetches only for granted namespaces, and deleting a
     await ignoreNotFound(target.get(CONFIG_MAPS, { namespace: NS, name: "web" })).finally(target.close),
     undefined,
   );
+});
+
+Deno.test("a set reports a revoked Grant, and deletes nothing", async () => {
+  await using system = await startVirtualSystem();
+  const apply = (resource: Resource, namespace: string, name: string, spec: object) =>
+    system.apply(resource, { apiVersion: API_VERSION, kind: resource.kind, metadata: { namespace, name }, spec });
+  const readRelease = () => system.client.get<Release>(RELEASES, { namespace: "team", name: "web-c1" });
+  await system.apply(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
+  await system.repository.commit({ "web/a.yaml": configMap("a", {}, NS) });
+  await system.addRepository();
+  await apply(GRANTS, NS, "team", {
+    namespaces: ["team"],
+    clusters: { selector: {} },
+    targetNamespaces: [NS],
+    sources: [{ kind: "GitRepository", name: "apps" }],
+  });
+  await apply(RELEASE_SETS, "team", "web", {
+    clusters: { namespace: NS, selector: {} },
+    template: { spec: { source: { namespace: NS, git: { repository: "apps", path: "web" } } } },
+    onUnmatch: "Delete",
+    maxDelete: "100%",
+    deletionDelay: "1s",
+  });
+  await eventually(async () => hasCondition(await readRelease(), "RolloutSucceeded", "True"), { timeout: 60_000 });
+  await system.repository.commit({ "web/b.yaml": configMap("b", {}, "other") });
+  await eventually(async () => hasCondition(await readRelease(), "Applied", "False", "NotGranted"), {
+    timeout: 60_000,
+  });
+
+  await system.client.delete(GRANTS, { namespace: NS, name: "team" });
+  await eventually(async () => {
+    const { status } = await system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: "team", name: "web" });
+    assert.deepEqual([status?.problems?.map((p) => `${p.cluster} ${p.reason}`), status?.unmatched], [
+      ["c1 NotGranted"],
+      undefined,
+    ]);
+    return true;
+  }, { timeout: 60_000 });
+  assert.equal((await readRelease()).metadata.deletionTimestamp, undefined);
 });
