@@ -360,7 +360,7 @@ class Resolver {
     return undefined;
   }
 
-  /** Whether the Renders of one job can differ only in values that are new in both. */
+  /** Whether a new render of the same inputs can differ from the stored Render only in secrets generated for the first time. */
   #keepsSameValues({ objects, outputs, keptKeys }: RenderedRelease, stored: RenderContent): boolean {
     if (this.#selectEarlierSource()?.keeps !== "Secrets" || outputs.some(({ lookups }) => lookups.length > 0)) {
       return false;

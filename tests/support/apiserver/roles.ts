@@ -1,4 +1,4 @@
-/** Creates narrow roles. @module */
+/** Gives a test user only the permissions that a test names. @module */
 import { GROUP } from "../../../shared/api/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 
