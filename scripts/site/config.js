@@ -64,7 +64,8 @@ export default {
           options: {
             // These phrases count as one word, because their parts are too common to find them.
             tokenize: (text) =>
-              text.replace(/\b(in(?=-cluster)|read(?=.only)|auto(?=.sync)|multi(?=.tenan)|add(?=-on))[ -]/gi, "$1")
+              text.replace(/\b(in(?=-cluster)|read(?=.only)|auto(?=.sync)|multi(?=.tenan)|add(?=-on)|argo(?=.cd))[ -]/gi, "$1")
+                .replace(/\broll(?:s|ed|ing)?[ -](back|out)\b/gi, "roll$1")
                 .replace(/\b(?:log|sign)(?:s|g?ed|g?ing)?(?: me)?[ -]out\b/gi, "logout")
                 // The path of a field counts as one word too.
                 .split(/[\s\p{P}]+/u).concat(text.match(/\b(?:spec|status)(?:\.\w+)+/g) ?? []),
@@ -76,8 +77,10 @@ export default {
                 [/^certs?$/, "certificate"],
                 [/^creds$/, "credential"],
                 [/^folders?$/, "directory"],
+                [/^installation$/, "install"],
                 [/^k8s$/, "kubernetes"],
                 [/^(big|huge)$/, "large"],
+                [/^migration$/, "migrate"],
                 [/^notif(y|ies|ied)$/, "notification"],
                 [/^pvcs?$/, "persistentvolumeclaim"],
                 [/^prod$/, "production"],
@@ -95,12 +98,12 @@ export default {
           searchOptions: {
             prefix: (term) => term.length > 3,
             fuzzy: (term) => term.length > 5 && 1,
-            boostDocument: (id, term) =>
-              /\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id) && !term.includes(".")
-                ? 0.3
-                : /\/migration\/|\/(switch|reasons|cli)\b/.test(id)
-                ? 0.6
-                : 1,
+            boostDocument(id, term, { title, titles }) {
+              if (/\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id) && !term.includes(".")) return 0.3;
+              // A page whose title has the word is about it, while a section may only mention it.
+              if (titles.length === 0 && title.toLowerCase().replaceAll(" ", "").includes(term)) return 3;
+              return /\/migration\/|\/(switch|reasons|cli)\b/.test(id) ? 0.6 : 1;
+            },
             boost: { title: 3, text: 2, titles: 0.5 },
           },
         },

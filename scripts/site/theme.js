@@ -4,25 +4,29 @@ import DefaultTheme from "vitepress/theme";
 import { h, onMounted, ref, watch } from "vue";
 import "./theme.css";
 
-/** A diagram shrinks to this share of its width, which keeps its text readable. */
+/** A diagram's text stays readable down to this share of its width. */
 const MIN_SCALE = 0.75;
-const OPTIONS = {
-  startOnLoad: false,
-  themeVariables: { fontSize: "14px" },
-  flowchart: { padding: 8 },
-};
+const WIDE = { padding: 8 };
+const NARROW = { padding: 4, nodeSpacing: 12, rankSpacing: 24, wrappingWidth: 100, diagramPadding: 2 };
 let count = 0;
 /** Mermaid's theme is global, and a slow drawing in the previous theme must not finish last, so drawings take turns. */
 let drawing = Promise.resolve();
 
-async function render(source, theme) {
+/** Returns the first layout that is readable in the column, or else the narrowest. */
+async function render(source, theme, columnWidth) {
   const { default: mermaid } = await import("mermaid");
-  mermaid.initialize({ ...OPTIONS, theme });
-  const { svg } = await mermaid.render(`diagram-${count++}`, source);
-  return { svg, minWidth: MIN_SCALE * Number(/viewBox="\S+ \S+ (\S+)/.exec(svg)[1]) };
+  const vertical = source.replace("flowchart LR", "flowchart TD");
+  const layouts = [];
+  for (const [text, flowchart] of [[source, WIDE], [vertical, WIDE], [vertical, NARROW], [source, NARROW]]) {
+    mermaid.initialize({ startOnLoad: false, themeVariables: { fontSize: "14px" }, flowchart, theme });
+    const { svg } = await mermaid.render(`diagram-${count++}`, text);
+    const width = Number(/viewBox="\S+ \S+ (\S+)/.exec(svg)[1]);
+    if (width * MIN_SCALE <= columnWidth) return svg;
+    layouts.push({ svg, width });
+  }
+  return layouts.sort((a, b) => a.width - b.width)[0].svg;
 }
 
-/** A diagram that is too wide for the column is drawn from top to bottom. If it is still too wide, it scrolls. */
 const Diagram = {
   props: ["source"],
   setup(props) {
@@ -30,17 +34,12 @@ const Diagram = {
     const figure = ref();
     const picture = ref({});
     async function draw() {
-      const { clientWidth } = figure.value;
-      const source = decodeURIComponent(props.source);
       const theme = isDark.value ? "dark" : "neutral";
-      const first = await render(source, theme);
-      const { svg, minWidth } = first.minWidth > clientWidth
-        ? await render(source.replace("flowchart LR", "flowchart TD"), theme)
-        : first;
-      picture.value = { innerHTML: svg, style: `--min-width: ${minWidth}px`, "data-theme": theme };
+      const innerHTML = await render(decodeURIComponent(props.source), theme, figure.value.clientWidth);
+      picture.value = { innerHTML, "data-theme": theme };
     }
     onMounted(() => watch(isDark, () => drawing = drawing.then(draw).catch(console.error), { immediate: true }));
-    return () => h("figure", { ref: figure, class: "diagram", tabindex: 0, ...picture.value });
+    return () => h("figure", { ref: figure, class: "diagram", ...picture.value });
   },
 };
 

@@ -65,7 +65,8 @@ Deno.test("the built site works without another host", async (t) => {
     }
   });
 
-  await t.step("each diagram is a picture, in both themes", async () => {
+  await t.step("each diagram is a picture that is readable on a phone, in both themes", async () => {
+    await page.setViewportSize({ width: 390, height: 900 });
     const count = (file: string): number => codeBlocks(readPage(file), "mermaid").length;
     const files = findFiles(/\.md$/, "docs/").filter(count);
     assert.ok(files.length > 0);
@@ -76,7 +77,11 @@ Deno.test("the built site works without another host", async (t) => {
         await page.locator(`.diagram[data-theme=${theme}]:has(svg .node)`).nth(count(file) - 1).waitFor();
       }
       assert.doesNotMatch(await page.getByRole("main").innerText(), /flowchart/);
-      assert.equal(await countOverflows(".diagram"), 0, file);
+      assert.equal(await countOverflows("html, .diagram"), 0, file);
+      const scales: number[] = await page.evaluate(
+        `[...document.querySelectorAll(".diagram svg")].map((one) => one.clientWidth / one.viewBox.baseVal.width)`,
+      );
+      assert.ok(Math.min(...scales) >= 0.7, `${file}: ${scales}`);
     }
   });
 });

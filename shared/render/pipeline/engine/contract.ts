@@ -138,7 +138,10 @@ export interface JsonnetJob {
 }
 
 export interface EngineLimits {
-  /** The limit on the engine's CPU time, in milliseconds. @default 30_000 */
+  /**
+   * The limit on the engine's CPU time, in milliseconds. Unlike elapsed time, it is not used up by a busy machine.
+   * @default 30_000
+   */
   timeoutMs?: number;
   signal?: AbortSignal | undefined;
   /** The namespace for which the job runs. Namespaces take turns at the workers. */
