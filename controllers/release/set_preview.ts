@@ -92,11 +92,12 @@ async function loadRequest(ctx: PreviewContext, id: string): Promise<PreviewRequ
   const cluster = clusters.get(clusterKey(release));
   if (!cluster) return { error: `Cluster ${clusterKey(release)} not found` };
   const revision = await setRevisions.load(release, id);
+  if (!revision) return { error: `the ReleaseSet does not retain revision ${id}` };
   const item = release.metadata.labels?.[SET_ITEM];
-  const content = revision?.resolveCluster(cluster).find((member) => member.item === item)?.content;
-  if (!content) return { error: "the ReleaseSet does not retain that revision, or it does not have this Release" };
+  const content = revision.resolveCluster(cluster).find((member) => member.item === item)?.content;
+  if (!content) return { error: `revision ${id} of the ReleaseSet does not include this Release` };
   if (!("digest" in content)) return { error: content.message };
-  return { current: { ...release, status }, content, followsSource: revision!.inputs.pinKeys === undefined };
+  return { current: { ...release, status }, content, followsSource: revision.inputs.pinKeys === undefined };
 }
 
 function listChangedSettings(current: Release, next: Release): SetPreview["settings"] {

@@ -31,7 +31,8 @@ const SAMPLE_MS = 1_000;
 const CAUSES = {
   Worker: {
     reason: "WaitingForWorker",
-    message: "Waiting for a worker: slow reconciles occupy all that this Release may use",
+    message: "Waiting for a worker: slow reconciles of other Releases occupy every worker that this Release may use. " +
+      "Fix those Releases, or raise --workers or --workers-per-cluster",
   },
   Engine: {
     reason: "WaitingForEngine",

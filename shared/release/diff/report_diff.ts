@@ -77,7 +77,7 @@ function listSections(
   });
 }
 
-/** `lengths` has that of each object's part. */
+/** Formats the diff, truncated to `maxLength`. `lengths` has the untruncated length of each object's text, up to the cut. */
 function formatText(
   content: DiffContent,
   maxLength: number,
