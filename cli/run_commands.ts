@@ -1,8 +1,9 @@
 /** Builds the `convoy` command tree from loaded commands, and maps errors to exit codes. @module */
-import { Command, CommanderError } from "commander";
+import { Command, CommanderError, Help } from "commander";
 import { escapeControls } from "../shared/base/format/mod.ts";
 import { addVersion, rejectVersionFlag, type Version } from "./commands/other/version.ts";
 import { ExitCodeError, UsageError } from "./common/output.ts";
+import { rejectForeignVerb } from "./common/foreign_verbs.ts";
 import { GROUPS, sortByGroup } from "./common/help.ts";
 import { moveLeadingFlags } from "./common/leading_flags.ts";
 import { addTracing } from "./common/tracing.ts";
@@ -22,7 +23,11 @@ export interface ProgramIo extends CallerIo {
 export function buildProgram(addCommands: AddCommands, io: ProgramIo): Command {
   const program = new Command("convoy")
     .description("Deploy applications to many Kubernetes clusters and report the state of every object.")
-    .configureHelp({ minWidthToWrap: 20, subcommandTerm: (command) => command.name() })
+    .configureHelp({
+      minWidthToWrap: 20,
+      subcommandTerm: (command) => command.name(),
+      optionDescription: (option) => new Help().optionDescription(option).replace(" (default: [])", ""),
+    })
     .exitOverride()
     .configureOutput({
       writeOut: (text) => io.print(text.trimEnd()),
@@ -50,6 +55,7 @@ export async function runCommands(
   const program = buildProgram(addCommands, io);
   try {
     args = moveLeadingFlags(program, args);
+    rejectForeignVerb(args[0]);
     rejectVersionFlag(program, args);
     await program.parseAsync(args, { from: "user" });
     return 0;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Command } from "commander";
 import { getExamples, GROUPS } from "./help.ts";
-import { createProgram } from "../program.ts";
+import { createProgram, runCommandLine } from "../program.ts";
 
 function createSilentProgram(print: (text: string) => void = () => {}): Command {
   return createProgram({ print, printError() {}, version: { convoy: "", deno: "", platform: "" } });
@@ -48,4 +48,39 @@ Deno.test("--help lists the groups in order, and a command's help ends with its 
   assert.deepEqual(text.match(/^\w.*(?=:$)/gm), ["Options", ...Object.values(GROUPS)]);
   await assert.rejects(program.parseAsync(["pause", "--help"], { from: "user" }));
   assert.match(text, /\nExamples:\n {2}\w.*:\n {4}convoy pause web\n/);
+});
+
+Deno.test("no help page shows an empty list as a default, or a list of kinds without a conjunction", () => {
+  const pages = listCommands(createSilentProgram()).map((command) => command.helpInformation().replace(/\s+/g, " "));
+  for (const page of pages) assert.doesNotMatch(page, /default: \[\]/);
+  assert.match(pages.join(), /KIND\/NAME of a ReleaseSet or Cluster /);
+  assert.match(pages.join(), /KIND\/NAME of a ReleaseSet, Cluster, [\w, ]+ or Notification /);
+});
+
+Deno.test("the error for another tool's verb or flag names the equivalent", async () => {
+  const sets = "releasesets.convoy.kumodo.io";
+  for (
+    const [line, advice] of Object.entries({
+      "apply -f web.yaml": '"kubectl apply -f FILE"',
+      "-n shop describe release web": '"convoy status NAME"',
+      "reconcile kustomization web": '"convoy sync NAME"',
+      "promote web": '"convoy approve NAME"',
+      "template ./chart": '"convoy render"',
+      "list -A": '"convoy get releases"',
+      "uninstall web": '"convoy delete NAME"',
+      "install web chart --version 1.0.0": '"convoy create release"',
+      "freeze prod": '"convoy pause cluster/NAME --freeze --for DURATION"',
+      "constructor": "unknown command 'constructor'",
+      "delete releaseset/web -n shop": `"kubectl delete ${sets}/web --namespace=shop"`,
+      "delete releaseset web --dry-run --context hub": `"kubectl delete ${sets}/web --context=hub --dry-run=server"`,
+      "delete releasesets -A -l env=prod": `"kubectl delete ${sets} --selector=env=prod --all-namespaces"`,
+      "delete web --cascade=orphan": '"kubectl delete releases.convoy.kumodo.io/web --cascade=orphan"',
+    })
+  ) {
+    let text = "";
+    const print = (part: string): void => void (text += part);
+    const io = { print, printError: print, version: { convoy: "", deno: "", platform: "" } };
+    assert.equal(await runCommandLine(line.split(" "), io), 2, line);
+    assert.ok(text.includes(advice), `${line}: ${text}`);
+  }
 });

@@ -32,7 +32,8 @@ const acceptedKinds = new WeakMap<Command, readonly Resource[]>();
 /** Adds the argument `[name...]`, `--selector` and `--all-namespaces`. A bare NAME has the first of `kinds`. */
 export function addTargetArguments(command: Command, kinds: readonly Resource[] = [RELEASES]): Command {
   const [first, ...others] = kinds.map(({ kind }) => kind);
-  const otherForms = others.length > 0 ? `KIND/NAME of a ${others.join(", ")}` : `${first!.toLowerCase()}/NAME`;
+  const otherKinds = others.join(", ").replace(/, (?=\w+$)/, " or ");
+  const otherForms = otherKinds ? `KIND/NAME of a ${otherKinds}` : `${first!.toLowerCase()}/NAME`;
   return completeNames(command, kinds)
     .argument("[name...]", `names of ${first}s, or ${otherForms}`)
     .option("-l, --selector <labels>", "label selector to use instead of names, such as env=prod", combineSelectors)

@@ -36,7 +36,7 @@ function describeCommand(command: Command, parent: string): string[] {
     escapeText(command.description()),
     table(["Argument or flag", "Description"], [
       ...help.visibleArguments(command).map((argument) => [code(argument.name()), help.argumentDescription(argument)]),
-      ...options.map((option) => [code(option.flags), help.optionDescription(option).replace(" (default: [])", "")]),
+      ...options.map((option) => [code(option.flags), help.optionDescription(option)]),
     ]),
     ...Object.entries(getExamples(command))
       .flatMap(([title, line]) => [`${escapeText(title)}:`, codeBlock("sh", line)]),

@@ -1,22 +1,24 @@
 /** Implements `convoy delete`. @module */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import {
   DELETION_POLICY_ANNOTATION,
   GROUP,
   isOrphaned,
   type Release,
   RELEASE_SET,
+  RELEASE_SETS,
   RELEASES,
   SOURCE_RESOURCES,
 } from "../../../shared/api/mod.ts";
 import { describeFreeze } from "../../../shared/api/state/mod.ts";
-import { formatCount } from "../../../shared/base/format/mod.ts";
+import { formatCount, quoteForShell } from "../../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
-import { type ApiConnection, withConnection } from "../../common/connect.ts";
+import { type ApiConnection, SetNameError, withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { UsageError } from "../../common/output.ts";
 import { findParent } from "../../common/parent.ts";
 import { runTargetAction } from "../../common/target_action.ts";
-import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../../common/targets.ts";
+import { addTargetArguments, findKind, parseSelection, type SelectOptions, type Target } from "../../common/targets.ts";
 import { findUsers, formatUsers } from "../../common/users.ts";
 import { findOwningSet } from "../../set/client.ts";
 import { waitForDeletion } from "../../wait/deletion.ts";
@@ -29,7 +31,9 @@ import {
 } from "../common/preview/uninstall_plan.ts";
 import { addConnectOptions, type CommandIo } from "../common/shared.ts";
 
-interface Options extends DeletionOptions, SelectOptions {}
+interface Options extends DeletionOptions, SelectOptions {
+  cascade?: string;
+}
 
 interface Deletion {
   target: Target;
@@ -61,9 +65,48 @@ export function addDelete(program: Command, io: CommandIo): void {
     .description(
       "Delete a Release with its history and uninstall its objects, or delete a source that nothing uses. " +
         "The command first lists what is deleted and what is kept, and asks for confirmation. " +
-        "To keep the Release and its history, use `convoy retire`.",
+        "To keep the Release and its history, use `convoy retire`. " +
+        "To delete a ReleaseSet, or to leave a Release's objects running with `--cascade=orphan`, use `kubectl delete`.",
     )
-    .action((args: string[], options: Options) => runDelete(args, options, io));
+    .addOption(new Option("--cascade <mode>").choices(["background", "foreground", "orphan"]).hideHelp())
+    .action(async (args: string[], options: Options) => {
+      if (namesSet(args, options)) throw createSetError(args, options);
+      if (options.cascade) {
+        throw new UsageError(
+          `Cannot use --cascade: this command always uninstalls a Release. Run "${formatKubectlDelete(args, options)}"`,
+        );
+      }
+      await runDelete(args, options, io).catch((error) => {
+        throw error instanceof SetNameError ? createSetError([`releaseset/${error.setName}`], options) : error;
+      });
+    });
+}
+
+/** A single word is a name, even if it is also a kind. */
+function namesSet(args: readonly string[], { selector }: Options): boolean {
+  const hasLeadingKind = args.length > 1 || selector !== undefined;
+  return args.some((text, i) =>
+    (text.includes("/") || (i === 0 && hasLeadingKind)) && findKind(text.split("/")[0]!)?.kind === RELEASE_SETS.kind
+  );
+}
+
+function createSetError(args: readonly string[], options: Options): UsageError {
+  return new UsageError(
+    `Cannot delete a ReleaseSet with this command. Run "${formatKubectlDelete(args, options)}", ` +
+      "which leaves the set's Releases running. If a parent Release applies the set, remove it from Git instead",
+  );
+}
+
+/** Returns the kubectl command that selects the same objects on the same server, and keeps `--dry-run`. */
+function formatKubectlDelete(args: readonly string[], options: Options): string {
+  const { resource, named } = parseSelection(args, options, [...KINDS, RELEASE_SETS]);
+  const objects = named.map(({ resource, name }) => `${resource.plural}.${GROUP}/${name}`);
+  const flags = (["selector", "namespace", "context", "kubeconfig", "cascade"] as const)
+    .flatMap((flag) => options[flag] === undefined ? [] : `--${flag}=${options[flag]}`);
+  if (options.allNamespaces) flags.push("--all-namespaces");
+  if (options.dryRun) flags.push("--dry-run=server");
+  const words = [...objects.length > 0 ? objects : [`${resource.plural}.${GROUP}`], ...flags];
+  return `kubectl delete ${words.map(quoteForShell).join(" ")}`;
 }
 
 async function runDelete(args: string[], options: Options, io: CommandIo): Promise<void> {

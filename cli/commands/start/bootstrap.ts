@@ -86,7 +86,10 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     )
     .option("--target-namespace <name>", "namespace on --cluster for objects that do not specify one")
     .addOption(
-      new Option("--all-namespaces", "let the directory manage every namespace of the hub, including its Secrets")
+      new Option(
+        "--all-namespaces",
+        "grant access to all Secrets of the hub, by letting the directory manage every namespace",
+      )
         .conflicts("rbac"),
     )
     .addOption(

@@ -33,6 +33,7 @@ Deno.test("delete says what it uninstalls and keeps, and respects sets, freezes 
     /Deletes 1 object:\n +ConfigMap shop\/a\n +Keeps 2 objects:\n +ConfigMap shop\/kept: .*keep\n +Namespace shop: /;
   assert.match(await system.run("delete shop --dry-run"), plan);
   assert.match(await system.run("delete shop", 2), /nothing was deleted: pass --yes/);
+  assert.match(await system.run("delete web --yes", 2), /"kubectl delete releasesets.convoy.kumodo.io\/web[ "]/);
   assert.match(await system.run("delete shop web-prod --yes", 1), /ReleaseSet web manages it/);
   assert.match(await system.run("delete shop gitrepo/apps --yes", 1), /it is used by .*ReleaseSet default\/web/);
   assert.match(

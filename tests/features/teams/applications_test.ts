@@ -221,7 +221,7 @@ testShop("the overview has one state and one cause for each application", GATED,
   for (const command of ["history", "tree", "diff", "events", "sync", "pause", "unpause", "pin", "unpin"]) {
     assert.match(await shop.run(`${command} -n default cart`), /releaseset|step/i, command);
   }
-  for (const command of ["logs", "restart", "delete", "render"]) {
+  for (const command of ["logs", "restart", "render"]) {
     assert.match(
       await fleet.output(`${command} cart`),
       /needs one cluster.* cart-c1 \(on c1\), cart-c2 \(on c2\)/,
