@@ -98,7 +98,7 @@ function loopStatus(type: "InSync" | "Healthy"): PrinterColumn {
   };
 }
 
-/** It follows Age, so that scripts find the default columns in place. No path can compute it, so a CustomResourceDefinition lacks it. */
+/** No path can compute it, so a CustomResourceDefinition lacks it. */
 const releaseState: PrinterColumn = {
   ...column("State", ""),
   description: "The overall state, followed by flags such as Stopped, Pinned or Behind. It is computed on read.",
@@ -111,10 +111,9 @@ function versionColumn(
   name: string,
   description: string,
   read: (release: Release) => VersionChange,
-  priority = 0,
 ): PrinterColumn {
   return {
-    ...column(name, "", "string", priority),
+    ...column(name, "", "string", 1),
     description,
     cell: (object) => formatVersionChange(read(object as unknown as Release)) || null,
   };
@@ -174,29 +173,29 @@ const entries: KindEntry[] = [
     selectable: ["spec.cluster.name", "spec.hub.scope", "spec.observeOnly", "status.toolObject.state"],
     columns: [
       column("Cluster", ".spec.cluster.name"),
+      releaseState,
       conditionStatus("Applied"),
       loopStatus("InSync"),
       loopStatus("Healthy"),
       conditionStatus("RolloutSucceeded", "Rollout"),
+      age,
+      // The default columns fit a terminal of 120 characters, also with a namespace. The rest are for `-o wide`.
       {
-        ...column("Revision", ".status.source.revision"),
+        ...column("Revision", ".status.source.revision", "string", 1),
         description:
           "The revision that made the deployed version, or the one that an observed application is compared with.",
         cell: (object) => readAppliedName(object as unknown as Release) ?? null,
       },
-      age,
-      releaseState,
       versionColumn(
         "Version",
         "The deployed chart and the first images, and what a rollout changes.",
         summarizeVersion,
       ),
-      versionColumn("Chart", "The deployed chart, as NAME-VERSION.", readChart, 1),
+      versionColumn("Chart", "The deployed chart, as NAME-VERSION.", readChart),
       versionColumn(
         "Images",
         "The deployed container images. Drift changes them only in an observed application.",
         readImages,
-        1,
       ),
       computedColumn(
         "Origin",

@@ -33,6 +33,7 @@ import {
   describeStep,
   findReleaseStep,
   findRevisions,
+  formatNamespaceFlag,
   getRevision,
   getRolloutCondition,
   hasUnrecordedInputs,
@@ -235,7 +236,11 @@ function findExpected(set: ReleaseSet, text: string): Progress<SetRevisionStatus
   if (found) return found.discarded && hasUnrecordedInputs(set) ? { pending: describeRollout(set) } : { done: found };
   if (sources.some(({ revision }) => matchesRevision(revision, text))) return { pending: describeRollout(set) };
   const at = sources.map(({ revision }) => revision ?? "no revision").join(", ") || "no revision";
-  return { pending: `revision ${text} has not reached the ReleaseSet, which is at ${at}; ${describeRollout(set)}` };
+  const sync = `convoy sync releaseset/${set.metadata.name}${formatNamespaceFlag(set)}`;
+  const hint = sources.length > 0 ? ` (to fetch now, run "${sync}")` : "";
+  return {
+    pending: `revision ${text} has not reached the ReleaseSet, which is at ${at}${hint}; ${describeRollout(set)}`,
+  };
 }
 
 /**

@@ -58,7 +58,7 @@ const CHECKS: Record<string, (kubectl: Kubectl) => Promise<void>> = {
     );
     await kubectl.expectSuccess("create -f -", release("two"));
     await kubectl.expectFailure("create -f -", /AlreadyExists|already exists/, release("two"));
-    assert.match(await kubectl.expectSuccess("get releases"), /^NAME +CLUSTER +APPLIED[^\n]*\none +north/);
+    assert.match(await kubectl.expectSuccess("get releases"), /^NAME +CLUSTER +STATE +APPLIED[^\n]*\none +north/);
     assert.match(await kubectl.expectSuccess("get releases -o wide"), /^NAME +CLUSTER/);
     assert.match(await kubectl.expectSuccess("get release one -o yaml"), /^kind: Release$/m);
     assert.equal(JSON.parse(await kubectl.expectSuccess("get releases -o json")).items.length, 2);

@@ -42,7 +42,7 @@ Deno.test("kubectl: create, get as table, yaml and json, selectors, describe, de
     assert.match(expectOk(await kubectl("create -f -", release("web"))), /release\.convoy\.kumodo\.io\/web created/);
     expectOk(await kubectl("create -f -", release("db")));
     const table = expectOk(await kubectl("get releases")).split("\n");
-    assert.match(table[0]!, /^NAME +CLUSTER +APPLIED +INSYNC +HEALTHY +ROLLOUT +REVISION +AGE/);
+    assert.match(table[0]!, /^NAME +CLUSTER +STATE +APPLIED +INSYNC +HEALTHY +ROLLOUT +AGE/);
     assert.match(table[1]!, /^db +north /);
     assert.match(expectOk(await kubectl("get rel web -o yaml")), /interval: 10m/);
     assert.equal(JSON.parse(expectOk(await kubectl("get releases -o json"))).items.length, 2);

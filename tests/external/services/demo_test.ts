@@ -136,10 +136,11 @@ Deno.test("the demo resumes after SIGKILL, promotes a version on approval, plans
       );
       const text = await eventually(async () => {
         const { text } = await runKubectl("get", "releases");
-        return /^north-web +north +True +False /m.test(text) && /^west-search +west( +\w+){3} +False /m.test(text) &&
+        return /^north-web +north +\S+ +True +False /m.test(text) &&
+          /^west-search +west +\S+( +\w+){3} +False /m.test(text) &&
           text;
       }, { timeout: 300_000, every: 500, on: "the drift and the failed rollout" }) as string;
-      assert.match(text, /^NAME +CLUSTER +APPLIED +INSYNC +HEALTHY +ROLLOUT +REVISION +AGE/);
+      assert.match(text, /^NAME +CLUSTER +STATE +APPLIED +INSYNC +HEALTHY +ROLLOUT +AGE/);
       assert.equal(text.trim().split("\n").length, 14);
       assert.match((await runKubectl("describe", "release", "north-web")).text, /RolloutSucceeded/);
       assert.match((await runKubectl("explain", "release.spec.clusterWave")).text, /lower\s+clusterWave/);

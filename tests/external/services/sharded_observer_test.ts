@@ -51,7 +51,7 @@ Deno.test("rollouts pass their gates on the heartbeats of two shards, and the CL
   await system.addRepository();
   await system.addRelease("base");
   await system.addRelease("upper", { spec: { clusterWave: 1 } });
-  await untilOutput(kubeconfig, "get releases", /base c1( True){4}/, /upper c1( True){4}/);
+  await untilOutput(kubeconfig, "get releases", /base c1 \S+( True){4}/, /upper c1 \S+( True){4}/);
   await untilOutput(
     kubeconfig,
     "check",
@@ -95,7 +95,7 @@ Deno.test("the Releases of a dead shard are stale, and convoy check fails", asyn
   }).run(abort.signal);
   await using _stop = { [Symbol.asyncDispose]: () => (abort.abort(), sending) };
 
-  await untilOutput(kubeconfig, "get releases", /dead c2 \S+ \S+ Stale /, /live c1 \S+ \S+ (?!Stale)/);
+  await untilOutput(kubeconfig, "get releases", /dead c2 \S+ \S+ \S+ Stale /, /live c1 \S+ \S+ \S+ (?!Stale)/);
   for (const resource of ["releases dead", "releases"]) {
     await untilOutput(kubeconfig, `get ${resource} -o json`, /Healthy is stale: a shard of the health loop/);
   }

@@ -79,14 +79,14 @@ Deno.test("the results of a dead observer are shown as stale, and no gate acts o
   await t.step("a loop that never started is visible by itself", async () => {
     await untilMessage("base", "RolloutSucceeded", /applied and healthy/);
     offset += 30_000;
-    await untilRow(/base +c1 +True +Stale +True +True/);
+    await untilRow(/base +c1 +\S+ +True +Stale +True +True/);
     const diff = await system.client.raw({
       method: "GET",
       path: `/apis/${API_VERSION}/namespaces/${NS}/releases/base/diff`,
     });
     assert.match(JSON.stringify(diff), /drift loop has no recent heartbeat/);
     await start("drift", -24 * HOUR_MS);
-    await untilRow(/base +c1 +True +True +True +True/);
+    await untilRow(/base +c1 +\S+ +True +True +True +True/);
     await untilSet("RolloutSucceeded", "Soaking");
     assert.equal((await get("releases", "base", "-o", "json")).err, "");
   });
@@ -108,7 +108,7 @@ Deno.test("the results of a dead observer are shown as stale, and no gate acts o
     await system.addRelease("new");
     await untilMessage("new", "Applied", /applied/i);
     offset += HOUR_MS;
-    await untilRow(/base +c1 +True +False +Stale +True/);
+    await untilRow(/base +c1 +\S+ +True +False +Stale +True/);
     await untilMessage("new", "RolloutSucceeded", /^Waiting for current health: the health loop has no recent/);
     await untilSet("RolloutSucceeded", "WaitingForObserver");
     assert.match((await get("releasesets")).out, /WaitingForObserver,Stale/);
@@ -134,18 +134,21 @@ Deno.test("the results of a dead observer are shown as stale, and no gate acts o
     const metrics = await (await fetch(`http://${system.ready.metrics}/metrics`)).text();
     assert.match(metrics, /convoy_observer_up\{loop="health"\} 0/);
     assert.match(metrics, /release_name="base".*type="Healthy",status="Unknown",reason="Stale"/);
-    await until("the watch", async () => /Healthy is stale[^]*set-c1 .*Stale +True/.test(watched.join("\n")));
+    await until(
+      "the watch",
+      async () => /Healthy is stale[^]*set-c1 +\S+( +\S+){3} +Stale +True/.test(watched.join("\n")),
+    );
   });
 
   await t.step("gates resume with new results, and the soak time starts again", async () => {
     await start("health", 0);
-    await untilRow(/base +c1 +True +False +False +True/);
-    await untilRow(/new +c1 +True +True +True +True/);
+    await untilRow(/base +c1 +\S+ +True +False +False +True/);
+    await untilRow(/new +c1 +\S+ +True +True +True +True/);
     await untilSet("HealthObserved", "ObserverRecovered");
     await untilSet("RolloutSucceeded", "Soaking");
     await assert.rejects(system.release("set-c2"), /not found/);
     await assert.rejects(target.get(CONFIG_MAPS, { namespace: NS, name: "upper" }), /not found/);
     await runConvoy(kubeconfig, "sync", "base", "--no-fetch");
-    await untilRow(/upper +c1 +True +True +True +True/);
+    await untilRow(/upper +c1 +\S+ +True +True +True +True/);
   });
 });

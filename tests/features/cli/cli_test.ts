@@ -1,5 +1,6 @@
 /** Tests the output and exit codes of CLI commands against a running Convoy. */
 import assert from "node:assert/strict";
+import { formatRows } from "../../../cli/common/output.ts";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { runConvoy as run } from "../../harness/run_convoy.ts";
@@ -19,14 +20,27 @@ Deno.test("get, sync and events support each output format and distinguish succe
   const kubeconfig = system.ready.kubeconfig!;
   // Scripts search the tables for a full commit hash.
   for (const resource of ["releases", "gitrepositories", "renders"]) {
-    assert.match((await run(kubeconfig, "get", resource)).out, new RegExp(` main@sha1:${commit} `));
+    assert.match((await run(kubeconfig, "get", resource, "-o", "wide")).out, new RegExp(` main@sha1:${commit} `));
   }
+  assert.match((await run(kubeconfig, "get", "gitrepositories")).out, new RegExp(` main@sha1:${commit} `));
   const table = await run(kubeconfig, "get", "releases");
   assert.match(
     table.out,
-    /^NAME +CLUSTER +APPLIED +INSYNC +HEALTHY +ROLLOUT +REVISION +AGE +STATE +VERSION\nweb +c1 +True +True +True +True /,
+    /^NAME +CLUSTER +STATE +APPLIED +INSYNC +HEALTHY +ROLLOUT +AGE\nweb +c1 +Ready +True +True +True +True +\w+$/,
   );
-  assert.match((await run(kubeconfig, "get", "rel", "web", "-o", "wide")).out, /MESSAGE\n/);
+  assert.match((await run(kubeconfig, "get", "rel", "web", "-o", "wide")).out, / AGE +REVISION +VERSION .* MESSAGE\n/);
+  const [head] = (await run(kubeconfig, "get", "releases", "-A")).out.split("\n");
+  const ordinary = [
+    "monitoring",
+    "cert-manager-prod-eu",
+    "prod-eu-1",
+    "Ready,Observed,Matching",
+    ...Array(4).fill("Unknown"),
+    "2d12h",
+  ];
+  const [, row] = formatRows([head!.split(/ +/), ordinary]).split("\n");
+  assert.equal(head!.split(/ +/).length, ordinary.length);
+  assert.ok(row!.length <= 120, row);
   assert.equal((await run(kubeconfig, "get", "rel", "-o", "name")).out, "releases.convoy.kumodo.io/web");
   assert.equal(JSON.parse((await run(kubeconfig, "get", "rel", "web", "-o", "json")).out).metadata.name, "web");
   assert.match((await run(kubeconfig, "get", "rel", "web", "-o", "yaml")).out, /^ {2}name: web$/m);

@@ -39,9 +39,13 @@ testDeployed("an observed application has the version that runs", withWorkload(A
   const { fleet, root } = tool;
   const sync = (tag: string, chart: string) =>
     tool.deploy("argocd-controller", DEPLOYMENTS, web("cart", `example.com/web:${tag}`, chart));
-  await until(tool, "get releases", /^cart.c1 .* app-1.0.0,web:1 \(in Git\)$/m);
+  await until(tool, "get releases -o wide", /^cart.c1 .* app-1.0.0,web:1 \(in Git\) /m);
   await sync("1", "app-1.0.0");
-  await until(tool, "get releases", /^cart.c1 .* main@sha1:.* Ready,Observed,Matching +app-1.0.0,web:1$/m);
+  await until(
+    tool,
+    "get releases -o wide",
+    /^cart.c1 .* Ready,Observed,Matching .* main@sha1:\w+ +app-1.0.0,web:1 {3}/m,
+  );
   assert.match(
     await fleet.output("status c1"),
     /^Release: .*\nApplications: +1 of 2 failing, 1 ready\nState: +Ready$/m,
@@ -54,7 +58,7 @@ testDeployed("an observed application has the version that runs", withWorkload(A
   const behind =
     /^Chart: +app-1.0.0 -> app-1.1.0 \(in Git\)\nImages: +example.com\/web:1 -> example.com\/web:2 \(in Git\)$/m;
   await until(tool, "status cart", behind);
-  assert.match(await fleet.output("get releases"), new RegExp(`^cart.c1 .*${commit.slice(0, 7)}`, "m"));
+  assert.match(await fleet.output("get releases -o wide"), new RegExp(`^cart.c1 .*${commit.slice(0, 7)}`, "m"));
   fleet.convoy.killProcess("observer");
   fleet.convoy.startProcess("observer");
   await fleet.run(60);
@@ -63,9 +67,9 @@ testDeployed("an observed application has the version that runs", withWorkload(A
   await sync("hotfix", "app-1.1.0");
   await until(tool, "status cart", /^Chart: +app-1.1.0\nImages: +\S+:hotfix -> \S+:2 \(in Git\)$/m);
   await sync("2", "app-1.1.0");
-  await until(tool, "get releases", /^cart.c1 .* app-1.1.0,web:2$/m);
+  await until(tool, "get releases -o wide", /^cart.c1 .* main@sha1:\w+ +app-1.1.0,web:2 {3}/m);
   await root.recordSwitched("Application argocd/cart");
-  await until(tool, "get releases", /^cart.c1 .* Ready +app-1.1.0,web:2$/m);
+  await until(tool, "get releases -o wide", /^cart.c1 .* Ready .* main@sha1:\w+ +app-1.1.0,web:2 {3}/m);
   assert.deepEqual(Object.keys((await root.get("cart.c1")).status!.versions!), ["running"]);
 });
 

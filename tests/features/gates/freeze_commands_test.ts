@@ -42,7 +42,7 @@ Deno.test("commands fail on a frozen Cluster without an override, and the overri
   await system.until("web", ({ status }) => status?.freeze !== undefined, "the freeze");
   await commit("2");
   await system.until("web", (release) => hasCondition(release, "Applied", "Unknown", "Frozen"), "the commit to wait");
-  assert.match((await convoy("get", "releases")).out, / Waiting,Frozen,Behind +\S+$/);
+  assert.match((await convoy("get", "releases")).out, /^web +c1 +Waiting,Frozen,Behind /m);
   await untilOutput(/FROZEN\nc1 +True .* True$/, "get", "clusters");
   assert.ok((await convoy("status", "web")).out.replaceAll(/\s+/g, " ").includes(frozen));
   for (const command of ["sync", "restart", "suspend"]) {

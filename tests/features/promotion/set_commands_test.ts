@@ -171,7 +171,10 @@ Deno.test("a hotfix is fetched and pinned past the earlier steps, but past a fre
 Deno.test("after a push, a sync never succeeds at the old commit", async () => {
   await using system = await startDeployed(GATED);
   const commit = await system.push("2");
-  assert.match(await system.run(`wait releaseset/web --revision ${commit} --timeout 5`, 1), /has not reached/);
+  assert.match(
+    await system.run(`wait releaseset/web --revision ${commit} --timeout 5`, 1),
+    /has not reached.*"convoy sync releaseset\/web"/,
+  );
   assert.match(await system.run("wait releaseset/web --revision main", 2), /could match the previous content/);
   assert.match(await system.run("sync web-staging --wait"), new RegExp(`revision: sha1:${commit}`));
   assert.equal(await system.readVersions(), "2 1");

@@ -100,7 +100,7 @@ testFleet("without the controller manager, its results are stale", version(1), a
   await fleet.run(35);
   const report = await expectEntries(fleet, "Stale: 7 Releases on 2 clusters");
   assert.equal(report.match(/the controller manager has no recent heartbeat/g)?.length, 1, report);
-  assert.match(await fleet.output("get releases"), /^api +c1 +Stale +True +True +Stale .* Stale /m);
+  assert.match(await fleet.output("get releases"), /^api +c1 +Stale +Stale +True +True +Stale /m);
   assert.match(await fleet.output("get releasesets"), /^cart .* Stale +Succeeded,Stale /m);
   assert.match(await fleet.output("get clusters"), /^c1 +Stale /m);
   assert.match(await fleet.output("get gitrepositories"), /^apps +\S+ +Stale /m);

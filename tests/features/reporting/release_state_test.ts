@@ -41,7 +41,7 @@ Deno.test("the state of a Release", async (t) => {
       name: "web",
     });
     assert.equal(web.spec.replicas, 0);
-    await untilOutput("get releases", /AGE +STATE +VERSION\nshop .* Paused,Stopped +img:1 \(stopped\)$/);
+    await untilOutput("get releases -o wide", /^shop +\S+ +Paused,Stopped .* img:1 \(stopped\) /m);
     await untilOutput(
       "status --state stopped",
       /^Paused: Release shop on c1 \(Stopped\)\n.*\n {2}Next: convoy resume shop\n/,
@@ -49,7 +49,7 @@ Deno.test("the state of a Release", async (t) => {
     assert.match((await convoy("status --state pinned")).out, /^No Releases with the state Pinned/);
     assert.match((await convoy("status --state ok")).err, /--state takes failing, /);
     assert.equal((await convoy("resume shop --wait")).code, 0);
-    await untilOutput("get releases", / Ready +img:1$/);
+    await untilOutput("get releases -o wide", /^shop +\S+ +Ready .*@sha1:\w+ +img:1 {3}/m);
   });
 
   await t.step("a pinned Release names the user, the waiting commit and convoy unpin", async () => {

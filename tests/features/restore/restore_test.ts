@@ -180,7 +180,7 @@ Deno.test("a restore does not revert, orphan or repeat what happened after the b
     const { kubeconfig = "" } = system.ready;
     assert.match(
       (await runConvoy(kubeconfig, "get", "releases", "-A", "-o", "wide")).out,
-      /deleted +c1 +False .*restore-confirmed/,
+      /deleted +c1 +\S+ +False .*restore-confirmed/,
     );
     assert.match(
       (await runConvoy(kubeconfig, "sync", "deleted", "--wait", "--timeout=60")).err,

@@ -39,14 +39,14 @@ testShop("a commit is not blamed for a new application whose path does not exist
   await shop.push(folder("pay", "3"));
   await fleet.until(() => shop.run("status blog"), /^Unchanged up to: /m);
   assert.match(await shop.run("status blog"), RegExp(`^Revision: +main@sha1:${own}$`, "m"));
-  assert.match(await shop.run("get releases blog"), RegExp(`sha1:${short(own!)}`));
+  assert.match(await shop.run("get releases blog -o wide"), RegExp(`sha1:${short(own!)}`));
   assert.doesNotMatch(JSON.parse(await shop.run("status blog -o json")).revision, RegExp(own!));
 });
 
 /** Checks that each step and its Release are named after these commits. */
 async function expectNames(team: OnCall, ...commits: string[]): Promise<void> {
   const steps = await team.run("status releaseset/web");
-  const releases = await team.run("get releases");
+  const releases = await team.run("get releases -o wide");
   for (const [index, commit] of commits.map(short).entries()) {
     assert.match(steps, RegExp(`^${index + 1} .* ${commit}$`, "m"));
     assert.match(releases, RegExp(`^web-c${index + 1} .*sha1:${commit}`, "m"));
