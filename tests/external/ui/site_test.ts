@@ -6,13 +6,21 @@ import { startBrowser } from "../../support/ui/browser.ts";
 
 const TYPES: Record<string, string> = { html: "text/html", js: "text/javascript", css: "text/css" };
 
-/** Questions from public issue trackers, with the page that answers each. */
+/** Questions from public issue trackers and the words of other tools, with the page that answers each. */
 const QUESTIONS = {
   "how do I move an object between Releases": "pruning",
   "How do I enlarge a StatefulSet's volume?": "enlarge-a-volume",
   "How do I test a feature branch on staging?": "test-a-branch",
   "How does a private submodule authenticate?": "sources",
   "how do I disable helm hooks": "hooks",
+  "rollback": "rollbacks",
+  "roll back": "roll-back",
+  "install": "installation",
+  "argo cd": "migration/README",
+  "argocd": "migration/README",
+  "flux": "migration/README",
+  "helm": "helm",
+  "prune": "pruning",
 };
 
 Deno.test("the built site works without another host", async (t) => {
