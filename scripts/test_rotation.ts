@@ -3,10 +3,13 @@ import { listSlowBuilds } from "../tests/support/programs/install.ts";
 import { findFiles } from "./repository.ts";
 import { estimateSeconds, findServiceSuite, getTime } from "./test_suites.ts";
 
-/** Not a multiple of the three restart modes, so that each file meets all of them. */
+/**
+ * The number of CI turns in one rotation. It is not a multiple of three, so that each file eventually runs in all three
+ * restart modes.
+ */
 export const TURNS = 11;
 
-/** The main path of each suite, the deletions on a real cluster, and the upgrade. */
+/** The files that run in every turn: the main path of each suite, the deletions on a real cluster, and the upgrade. */
 export const MAIN_PATHS: readonly string[] = [
   "clients/client_node_test.ts",
   "dist/package_test.ts",
@@ -26,7 +29,10 @@ export const MAIN_PATHS: readonly string[] = [
   "ui/release_set_page_test.ts",
 ].map((file) => `tests/external/${file}`).concat("tests/random/whole/whole_test.ts", "tests/upgrade/upgrade_test.ts");
 
-/** A file that needs no service rotates if its recorded CPU time exceeds this. Smaller files cover the same features. */
+/**
+ * A test file that needs no service runs in only some turns if its recorded CPU time exceeds this. Smaller files cover
+ * the same features.
+ */
 const LARGE_SECONDS = 3;
 
 export function isLarge(file: string): boolean {

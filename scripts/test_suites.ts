@@ -23,7 +23,10 @@ export interface Group {
   environment: Environment;
 }
 
-/** The most CPU time and elapsed time of a file of `deno task test`, which must take under two minutes on two slow cores. */
+/**
+ * The most CPU time and elapsed time, in seconds, that a file may take to be part of `deno task test`. That task must
+ * finish in under two minutes on two slow cores.
+ */
 const QUICK_LIMITS: FileTime = [1, 10];
 /** A file without a record counts as quick, so that a new test runs by default. */
 const UNRECORDED: FileTime = [0.5, 0.5];

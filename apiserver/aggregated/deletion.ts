@@ -23,10 +23,12 @@ export function createDeletionCheck(
     if (!(isSystem || isDeletedLast) || !namespace || await readPhase(ctx, namespace) !== "Terminating") {
       return undefined;
     }
-    if (isSystem) return "Convoy's own namespace is terminating, which must not delete deployed applications";
+    if (isSystem) {
+      return "Convoy's own namespace is terminating, and its objects are retained to protect deployed applications";
+    }
     const { items } = await ctx.storage.list(`/${GROUP}/${RELEASES.plural}/${namespace}/`, { limit: MAX_NAMED + 1 });
     if (items.length === 0) return undefined;
-    // The host copies this to the conditions of the Namespace.
+    // The host cluster copies this message to the conditions of the terminating Namespace, where users see it.
     const names = items.map(({ key }, index) => index < MAX_NAMED ? key.split("/").at(-1) : "...");
     return `they are retained until the Releases in this namespace are deleted: ${names.join(", ")}`;
   }

@@ -39,7 +39,8 @@ export async function reportMissingNamespaces(ctx: HostContext): Promise<void> {
   await scan(ctx.storage, `/${GROUP}/releases/`, ({ key }) => void names.add(key.split("/")[3]!), () => {});
   for (const namespace of names) {
     if (await readPhase(ctx, namespace)) continue;
-    const message = "Releases are stored for a namespace that does not exist. Recreate and unlock it, or delete them";
+    const message =
+      "Releases are stored for a namespace that does not exist. Recreate and unlock the namespace, or delete the Releases";
     ctx.logger.error(message, undefined, { namespace });
   }
 }

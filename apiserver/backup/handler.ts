@@ -65,7 +65,7 @@ function parseBody<T>(schema: z.ZodType<T>, body: ServerRequest["body"]): T {
   try {
     return schema.parse(JSON.parse(Buffer.from(body ?? "").toString("utf8")));
   } catch {
-    throw badRequest("The request body is invalid. Use the convoy command of the server's version");
+    throw badRequest("The request body is invalid. Use a convoy CLI that has the same version as the server");
   }
 }
 

@@ -37,7 +37,7 @@ export async function readBackupPage(
 ): Promise<BackupPage> {
   const listed = await storage.list("/", { revision, after, limit: PAGE_OBJECTS }).catch((error) => {
     if (!(error instanceof StorageCompacted)) throw error;
-    const fix = "Run it again, or raise the server's --history or --etcd-compaction-interval";
+    const fix = "Run the backup again, or raise the server's --history or --etcd-compaction-interval";
     throw failure(410, "Expired", `Revision ${revision} was compacted before the backup finished. ${fix}`);
   });
   const page: BackupPage = { revision: listed.revision, aggregated, records: [], hostObjects: [] };

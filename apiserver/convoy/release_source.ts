@@ -69,7 +69,8 @@ const ALL_SOURCES = {
  * Release that follow from commits that do not affect it, because the paths that a commit changes are not shown.
  * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
  * `part=commit` responds with the commit that stands for `revision`. `step` adds its result up to that step, or with 0 in the whole application.
- * `part=family` responds with its result below a parent, and `part=gaps` with the applications there that lack it on a cluster.
+ * `part=family` responds with the commit's result in the applications below a parent.
+ * `part=gaps` responds with the applications below a parent that lack the commit on a cluster.
  * `part=changes` lists the commits between `from` and `revision`. `part=report` responds with where `revision` is in all
  * applications that the user may read. `part=merge` responds with the commit that has brought `revision` from another branch.
  * `part=commits` responds with the recent commits that match `search`.
@@ -189,7 +190,7 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
   };
 }
 
-/** The `releasesets/source` subresource has only `part=commit`, `part=gaps`, `part=changes` and `part=merge`. */
+/** Serves `releasesets/source`, which supports only `part=commit`, `part=gaps`, `part=changes` and `part=merge`. */
 export function setSourceRead(api: () => ApiHandler, clock: Clock): ReadHandler {
   const connect = connectLazily(api);
   return {

@@ -74,7 +74,7 @@ export interface AdmissionRequest {
   subresource: string;
   /** The action subresource that was requested. It writes the object itself, so `subresource` is empty. */
   action?: string | undefined;
-  /** The body of that request. */
+  /** The body of the request to the action subresource. */
   actionBody?: JsonObject | undefined;
   user: UserInfo;
   /** The field manager of the write. The client chooses it, so it proves no identity. */

@@ -1,4 +1,8 @@
-/** Shows stale results in tables and warnings. Objects are served as they are stored. @module */
+/**
+ * Tells clients when a condition is stale because the loop that writes it has stopped or is behind. It marks table
+ * cells and adds warnings, but serves the objects themselves as they are stored.
+ * @module
+ */
 import {
   CLUSTERS,
   GROUP,
@@ -63,7 +67,7 @@ export async function listStoredLeases(
   );
 }
 
-/** Makes the table columns that depend on a loop show when they are stale. */
+/** Returns the kind with table columns that show a result as stale if the loop that writes it is down or behind. */
 export function withStaleColumns(kind: KindDefinition, history: StaleHistory): KindDefinition {
   const writers = WRITERS.get(kind.plural);
   if (!writers) return kind;

@@ -178,7 +178,9 @@ function resolveNames(options: SimClustersOptions): string[] {
       );
     }
   }
-  if (new Set(names).size !== names.length) throw new Error("Cannot start simulated clusters: a name is listed twice");
+  if (new Set(names).size !== names.length) {
+    throw new Error("Cannot start simulated clusters: a cluster name is listed twice");
+  }
   return names;
 }
 

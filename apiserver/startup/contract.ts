@@ -28,7 +28,10 @@ export interface StartApiServerOptions {
   hostKubeconfig?: string;
   /** Serves only Convoy's group, behind the host's kube-apiserver. @default false */
   aggregated?: boolean;
-  /** Follows the loops' heartbeats, and shows stale results in tables and warnings. @default false */
+  /**
+   * Whether to watch the heartbeats of the controllers and the observer, and mark stale results in tables and warnings.
+   * @default false
+   */
   monitorObserver?: boolean;
   /** The `inspect` role of this process. Other replicas are found through their Leases. */
   localInspector?: LocalInspector | undefined;

@@ -25,7 +25,10 @@ export class WriteRejected extends Error {
   }
 }
 
-/** While immediates are pending, Deno reads its sockets only once in 61 turns of the event loop. Empty turns take microseconds. */
+/**
+ * The number of event loop turns to wait so that Deno reads its sockets. While immediates are pending, it reads them
+ * only once in 61 turns. Empty turns take microseconds.
+ */
 const TURNS_PER_READ = 64;
 const MAX_UNREAD_MS = 50;
 
@@ -58,7 +61,8 @@ export class GroupCommit {
   #schedule(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    // Roles in this process answer each commit with further writes. That chain must not keep sockets from being read.
+    // Controllers in this process react to each commit with further writes. Wait for extra turns now and then, so that
+    // this chain of writes does not starve the sockets.
     const isReadDue = performance.now() - this.#socketsReadAt > MAX_UNREAD_MS;
     afterTurns(isReadDue ? TURNS_PER_READ : 1, () => {
       if (isReadDue) this.#socketsReadAt = performance.now();

@@ -1,4 +1,8 @@
-/** Finds the namespaces of a user who may not list them, for which Kubernetes has no API. @module */
+/**
+ * Finds the namespaces in which a user may list Releases. Kubernetes has no API that tells this to a user who may not
+ * list namespaces.
+ * @module
+ */
 import { GROUP, RELEASES } from "../../shared/api/mod.ts";
 import type { Authorizer, UserInfo } from "../generic/mod.ts";
 import type { Storage } from "../storage/mod.ts";
@@ -6,10 +10,10 @@ import type { Storage } from "../storage/mod.ts";
 export type ListNamespaces = (user: UserInfo) => Promise<string[]>;
 
 const PREFIX = `/${GROUP}/${RELEASES.plural}/`;
-/** In aggregated mode, each decision is a request to kube-apiserver. */
+/** The number of namespaces that are authorized at once. In aggregated mode, each needs a request to kube-apiserver. */
 const BATCH_SIZE = 16;
 
-/** The function returns the namespaces that have Releases which the user may list. */
+/** Returns a function that lists the namespaces that contain Releases and in which a user may list them. */
 export function createNamespaceLister(storage: Storage, authorizer: Authorizer): ListNamespaces {
   const { group, version, plural: resource } = RELEASES;
   const access = {
@@ -36,11 +40,11 @@ export function createNamespaceLister(storage: Storage, authorizer: Authorizer):
   };
 }
 
-/** Reads one key of each namespace. */
+/** Returns the namespaces that contain Releases. It reads only one key in each. */
 async function listUsedNamespaces(storage: Storage): Promise<string[]> {
   const namespaces: string[] = [];
   for (;;) {
-    // A tilde sorts after every character of a name.
+    // A tilde sorts after every character of a name, so this skips the rest of the last namespace.
     const after = namespaces.length > 0 ? `${PREFIX}${namespaces.at(-1)}/~` : undefined;
     const [first] = (await storage.list(PREFIX, { after, limit: 1 })).items;
     if (!first) return namespaces;

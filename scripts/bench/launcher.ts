@@ -1,4 +1,4 @@
-/** Installs the split bundle as the npm package does, for benchmarks of new processes. @module */
+/** Installs Convoy as the npm package does, for benchmarks that start it as a new process. @module */
 import { cp, mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { buildBundle, DIST } from "../build/bundle.ts";

@@ -105,7 +105,10 @@ function addRow(title: string, { seconds, mib }: Usage, reference: Usage | undef
   rows.push([title, seconds.toFixed(2), String(mib), ratio?.toFixed(3) ?? "", goal, isMet ? "pass" : "MISS"]);
 }
 
-/** @throws Error if the program exits with more than 1, which stands for differences */
+/**
+ * Runs a command, and returns its CPU time and peak memory.
+ * @throws Error if the exit code exceeds 1. The code 1 only means that the plan found differences.
+ */
 async function measure([program, ...args]: string[], cwd: string, env: Record<string, string> = {}): Promise<Usage> {
   const before = readChildSeconds();
   const child = new Deno.Command(program!, { args, cwd, env, stdout: "piped", stderr: "piped" }).spawn();

@@ -79,7 +79,10 @@ async function writeBundles(dir: string): Promise<void> {
   await Promise.all([bundle, join(dir, SPLIT_BUNDLE)].map((path) => smokeTest(bundleCommand(path))));
 }
 
-/** Returns the sealed chunks of programs by name. `deno bundle` runs esbuild with the versions in deno.lock. */
+/**
+ * Bundles the entry points, and returns the code of each chunk by file name, after {@link sealModule}. `deno bundle`
+ * runs esbuild with the versions in deno.lock.
+ */
 function link(entries: readonly string[], cwd: string = ROOT): Promise<Map<string, string>> {
   return withTempDir(async (dir) => {
     const flags = ["--platform=deno", "--quiet", "--code-splitting", "--outdir", dir];
@@ -90,7 +93,8 @@ function link(entries: readonly string[], cwd: string = ROOT): Promise<Map<strin
 }
 
 /**
- * esbuild names modules by the path from `cwd` to Deno's cache, which differs between machines.
+ * Replaces each package's folder in the chunks with the package's name. esbuild names modules by the path from `cwd` to
+ * Deno's cache, which differs between machines.
  * @param folders the name of the package in each folder
  */
 function renamePackages(chunks: Map<string, string>, folders: ReadonlyMap<string, string>, cwd: string): void {

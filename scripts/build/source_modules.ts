@@ -4,13 +4,13 @@ import { dirname, join } from "node:path";
 import { type Identifier, type ImportDeclaration, type Literal, parse, type Program } from "acorn";
 import { transform } from "esbuild";
 
-/** Asynchronous functions that few calls of a command reach. Each is loaded with its packages when it is first called. */
+/** Asynchronous functions that commands rarely call. Each is loaded with its packages when it is first called. */
 const DEFERRED = ["loadRevision", "openHttpTunnel", "openSocksTunnel"];
 
 interface Module {
   code: string;
   body: Program["body"];
-  /** The names of the functions, classes and variables that it declares and exports. */
+  /** The names of the functions, classes and variables that the module declares and exports. */
   declared: Set<string>;
 }
 
@@ -87,7 +87,7 @@ export class SourceModules {
   }
 }
 
-/** Returns undefined for a package or a JSON file. */
+/** Returns the path of the source file that an import names, or undefined for a package or a JSON file. */
 function resolveSource(importer: string, { value }: Literal): string | undefined {
   return /^\..*\.ts$/.test(String(value)) ? join(dirname(importer), String(value)) : undefined;
 }

@@ -13,6 +13,7 @@ import { CLIENT_PROGRAMS, getProgramName } from "./client_programs.ts";
 export const SPLIT_BUNDLE = "lib/mod.js";
 
 /**
+ * Writes the files of the main program and of the client programs, and their assets, below `output`.
  * @param main The code of each file of the main program, by its name.
  * @param clients The same for the programs of the client commands.
  */
@@ -42,7 +43,7 @@ export async function writeSplitBundle(
   }
 }
 
-/** Returns all files, with an entry point that starts the program of the first argument. */
+/** Returns the files of all programs, and an entry point that selects the program by the first CLI argument. */
 function addEntryPoint(main: ReadonlyMap<string, string>, clients: ReadonlyMap<string, string>): Map<string, string> {
   const files = new Map([...main, ...clients]);
   const programs = CLIENT_PROGRAMS.flatMap((commands) => commands.map((name) => [name, getProgramName(commands)]));

@@ -75,10 +75,10 @@ function addBundle(tree: DebianTree, bundle: string): void {
   if (!existsSync(bundle)) throw new ImageError(`${bundle} does not exist. Run: deno task build`);
   copyFileSync(Deno.execPath(), tree.prepare("/usr/local/bin/deno"));
   tree.copyLibraries([Deno.execPath(), tree.copy("/usr/bin/env")]);
-  // env expands the variable. Linux before 5.1 cuts this line after 127 bytes, so the flags do not fit.
+  // The V8 flags are in a variable, which env expands, because Linux before 5.1 cuts a shebang after 127 bytes.
   const shebang = "#!/usr/bin/env -S deno run -A --quiet --no-config --ext=js ${IMAGE_V8_FLAGS}\n";
   cpSync(dirname(bundle), tree.prepare("/usr/lib/convoy"), { recursive: true });
-  // Deno would resolve a relative import from the location of the symlink.
+  // The import is absolute, because Deno would resolve a relative one from the location of the symlink.
   const script = `${shebang}import "/usr/lib/convoy/${basename(bundle)}";\n`;
   Deno.writeTextFileSync(tree.prepare("/usr/lib/convoy/convoy.js"), script);
   Deno.symlinkSync("../../lib/convoy/convoy.js", tree.prepare(COMMAND));

@@ -21,10 +21,13 @@ const MAX_LISTED_REVISIONS = 5;
 const RENDER_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /**
- * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a retained Render. With `rollback: true` and
- * an optional `from`, it requests a rollback to that Render. DELETE removes the pin. Its
- * query parameter `renderRef` is a precondition: it must be the pending Render or, if there is none, the active one.
- * Its query parameter `revision` names the pending revision or Render as the fix of a rollback, and `reason` is recorded in the history.
+ * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a retained Render. With `rollback: true`, it
+ * requests a rollback to that Render. The optional `from` must then be the Render that the rollback leaves.
+ *
+ * DELETE removes the pin, and takes these query parameters:
+ * - `renderRef` is a precondition: it must be the pending Render or, if there is none, the active one.
+ * - `revision` declares that the pending revision or Render fixes the problem that caused a rollback.
+ * - `reason` is recorded in the history.
  */
 export const pin: ActionHandler = {
   methods: ["PUT", "DELETE"],

@@ -1,4 +1,4 @@
-/** The rollback of a Release, which the subresources `lifecycle` and `pin` both request. @module */
+/** Checks and records a request to roll back a Release. The subresources `lifecycle` and `pin` both use it. @module */
 import {
   activeRender,
   listRollbackRenders,
@@ -35,10 +35,13 @@ export interface RollbackRequest {
   expiresAt?: string | undefined;
 }
 
-/** The prefix and 12 digits, which the CLI accepts. */
+/** The length of a Render's short name, which the CLI accepts: `sha256-` and 12 digits. */
 const SHORT_NAME_LENGTH = 19;
 
-/** Sets `spec.pin` and `spec.lifecycle`. @throws StatusError 409 or 422 if the Release cannot return to the target */
+/**
+ * Requests a rollback by setting the Release's `spec.pin` and `spec.lifecycle`.
+ * @throws StatusError 409 or 422 if the Release cannot return to the target
+ */
 export function requestRollback(release: Release, request: RollbackRequest, { user, now }: ActionContext): void {
   const { to, from, expected, id = crypto.randomUUID(), reason, expiresAt } = request;
   if (release.spec.observeOnly) throw refuse(release, explainRefusedAction(release, true));
@@ -64,14 +67,16 @@ export function requestRollback(release: Release, request: RollbackRequest, { us
 export function isWell(release: Release, now: number): boolean {
   const { spec, status } = release;
   const { stored, freshness } = readReleaseState(release).conditions.Healthy;
-  // The children of a parent wait for the commit that it cannot render, so they count as progressing.
+  // If a parent cannot render a commit, its children wait for that commit and count as progressing. That does not make
+  // the parent unhealthy.
   const isHealthy = stored?.status === "True" || (spec.hub !== undefined && stored?.reason === "Progressing");
   return isHealthy && freshness !== "OtherRender" && status?.history?.at(-1)?.result === "Succeeded" &&
     !status.remediation?.rollback && !activePin(release, now);
 }
 
 /**
- * Call it for a rollback without a named target if the newest change has not reached the cluster.
+ * Refuses to roll back a Release whose running version has no problem. Call it if the rollback names no target and the
+ * newest change has not reached the cluster, because the rollback would then undo an earlier, good change.
  * @throws StatusError 409 if the Release {@link isWell}
  */
 export function requireFault(release: Release, cause: string, now: number): void {
@@ -99,7 +104,8 @@ function findNamedTarget(release: Release, to: NonNullable<RollbackRequest["to"]
   const { status = {} } = release;
   const isNamed = (row: RenderRow): boolean => row.renderRef === to.renderRef || row.revision === to.revision;
   const named = status.renders!.findLast(isNamed)!;
-  // A revision can have several Renders. If it names the running one, a repeated request must not go further back.
+  // A revision can have several Renders. If the request names the running revision, only the running Render can be the
+  // target, so that repeating the request does not go further back.
   const target = listRollbackRenders(status)
     .findLast((row) => named === activeRender(status) ? row === named : isNamed(row));
   if (target) return target;
@@ -115,7 +121,7 @@ function findNamedTarget(release: Release, to: NonNullable<RollbackRequest["to"]
   );
 }
 
-/** Says who or what has selected the current version. */
+/** Returns a sentence that says who or what selected the current version: a pin, a rollback or a rollout. */
 function describeCurrent(release: Release, now: number): string {
   const current = findRollbackOrigin(release, now);
   if (!current) return "It runs no version";

@@ -34,10 +34,13 @@ const MAX_LISTED_REVISIONS = 5;
 
 /**
  * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all of them, to a retained
- * revision. With `rollback: true`, the revision must be an earlier one that has succeeded there, and each cluster gets the
- * content that it had then. A rollback without `revision` undoes the last change. `from` is the precondition of a rollback.
+ * revision. With `rollback: true`, the revision must be an earlier one that has succeeded in that step, and each
+ * cluster returns to what it ran then. A rollback without `revision` undoes the last change. `from` is the precondition
+ * of a rollback.
+ *
  * DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`. Its
- * parameter `revision` names the fix that ends a rollback, also after the pin has ended.
+ * parameter `revision` declares which revision fixes the problem, which ends a rollback. This also works after the pin
+ * has ended.
  */
 export const setPin: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -84,7 +87,10 @@ export const setPin: ActionHandler = {
   },
 };
 
-/** @throws StatusError 409 if the steps cannot return to the revision */
+/**
+ * Returns the pins that roll back `step`, or all steps if it is undefined.
+ * @throws StatusError 409 if the steps cannot return to the revision
+ */
 function listRollbackPins(
   set: ReleaseSet,
   step: number | undefined,

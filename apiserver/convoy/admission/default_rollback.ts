@@ -1,4 +1,8 @@
-/** Keeps a rollback without a named version from undoing a healthy one for a change that has never reached it. @module */
+/**
+ * Refuses a rollback without a named target if the newest change never reached the cluster and the running version is
+ * healthy. The user means to undo that change, but the rollback would undo the healthy version instead.
+ * @module
+ */
 import {
   type GitRepository,
   GROUP,
@@ -64,14 +68,19 @@ export async function checkDefaultRollback(
   }
   if (action !== "lifecycle" || body["action"] !== "Rollback" || equalJson(object["spec"], old["spec"])) return;
   const release = old as unknown as Release;
-  // With `renderRef`, a user has seen the version that the Release returns to.
+  // A request with `renderRef` shows that the user has seen the target, so it skips the check for a change that has
+  // stopped in the Release's set.
   const cause = await hasUnrenderedManifest(deps, release)
     ? UNRENDERED_MANIFEST
     : !body["renderRef"] && await describeMissedChange(deps, release);
   if (cause) requireFault(release, cause, deps.clock.now());
 }
 
-/** A child that reads its parent's repository has found out whether the commit may change its manifest. Another cannot know. */
+/**
+ * Returns whether the child's parent has failed to render a commit that may change the child's manifest. A child that
+ * reads the same repository as its parent waits for the parent if the commit may do so. A child that reads another
+ * repository cannot tell, so any such failure of its parent counts.
+ */
 async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application): Promise<boolean> {
   const owner = getOwner(child)?.release;
   const stored = owner && await storage.get(`/${GROUP}/releases/${owner}`);
@@ -83,7 +92,7 @@ async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application
     (!repositories.includes(parent.spec.source.git?.repository) || awaitsParent(child, parent));
 }
 
-/** Describes the change of a Release's set that has stopped before the Release. */
+/** Describes a change of the Release's ReleaseSet that stopped before it reached the Release, if there is one. */
 async function describeMissedChange(deps: FreezeDeps, release: Release): Promise<string | undefined> {
   const { namespace, labels } = release.metadata;
   if (!labels?.[RELEASE_SET]) return undefined;
@@ -96,7 +105,10 @@ async function describeMissedChange(deps: FreezeDeps, release: Release): Promise
   return hasChange(set, release, change) ? undefined : describeChange(set, change);
 }
 
-/** Says why the set cannot make a revision of its newest commit, which no step then knows about. */
+/**
+ * Returns why the set cannot turn its newest commit into a revision, such as a failed fetch, or undefined if it can.
+ * Such a commit does not appear in the status of any step.
+ */
 async function describeUnreadInputs(deps: FreezeDeps, set: ReleaseSet): Promise<string | undefined> {
   const { reason, message = "" } = getRolloutCondition(set) ?? {};
   const isBlocked = reason === "WaitingForSource" && !isPendingFetch(message) && !parseAwaitedParent(message);
@@ -112,7 +124,12 @@ async function getRepository({ storage }: FreezeDeps, key: string): Promise<GitR
   return stored ? parseJson(stored.value) as unknown as GitRepository : undefined;
 }
 
-/** @throws StatusError 409 if the rollback would not undo the change that has stopped, and the Releases are well */
+/**
+ * Refuses to roll back a set whose newest change stopped before it reached the Releases, if those are healthy. The
+ * rollback would undo an earlier, good change instead.
+ * @param only the step to roll back, or undefined for all steps
+ * @throws StatusError 409 if the rollback is refused
+ */
 async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number | undefined): Promise<void> {
   const { namespace = "default", name } = set.metadata;
   const now = deps.clock.now();
@@ -122,7 +139,7 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
   const cause = change ? describeChange(set, change) : await describeUnreadInputs(deps, set);
   const rollback = planRollback(set, only, now);
   if (!cause || typeof rollback === "string" || steps.some((step) => hasFailed(set, step))) return;
-  // These rollbacks only confirm one that is under way, or that was automatic.
+  // Allow a rollback that only confirms one that is under way, or one that was automatic.
   if (listActivePins(set, now).some((pin) => steps.includes(pin.step) && isUnfinishedRollback(set, pin))) return;
   if (change?.cause === "Failed" && steps.includes(change.step) && rollback.returned.length > 0) return;
 
@@ -130,7 +147,7 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
     .map(({ value }) => parseJson(value) as unknown as Release)
     .filter((one) => isMember(set, one) && (!only || only === (findReleaseStep(set, one) ?? only)));
   if (change && members.some((one) => hasChange(set, one, change))) return;
-  // A held or unreachable Release must not cost the others their version.
+  // Ignore a held or unreachable Release that is not well. It is no reason to roll back the healthy ones.
   const judged = members.filter((one) => isReachedBySet(one) || isWell(one, now));
   if (judged.length === 0 || !judged.every((one) => isWell(one, now))) return;
 
@@ -161,12 +178,15 @@ function findRunningEntry({ status }: ReleaseSet, step: number | undefined): Set
   return status?.history?.findLast((entry) => entry.step === step && !isUnrenderedEntry(entry));
 }
 
-/** Healthy Releases can still have failed, as in a check. */
+/** Whether the revision that the step runs has failed. Its Releases can still be healthy, as after a failed check. */
 function hasFailed(set: ReleaseSet, step: number): boolean {
   return findRunningEntry(set, step)?.result === "Failed";
 }
 
-/** Returns the set without the traces of revisions that its clusters do not run, so that a rollback leaves the running one. */
+/**
+ * Returns a copy of the set that forgets failed and unproven revisions that its clusters do not run. A rollback that is
+ * planned from the copy goes back from the running revision.
+ */
 function omitUndoneContent(set: ReleaseSet): ReleaseSet {
   const records = set.status!.records!.map((record) =>
     findRunningEntry(set, record.step)?.revision === listSteps(set)[record.step! - 1]?.passedRevision

@@ -76,7 +76,7 @@ export function describeRequests(
 ): { reason: string; message: string }[] {
   const before = getObject(old ?? {}, "spec");
   const after = getObject(release, "spec");
-  // A rollback is the same request through either subresource.
+  // A rollback can be requested through `pin` or `lifecycle`. Both produce the Event of `lifecycle`.
   const requested = subresource === "pin" && getObject(after, "pin")["rollback"] ? "lifecycle" : subresource;
   return Object.entries(DESCRIBE).flatMap(([field, describe]) => {
     const isRequested = requested ? requested === field : !equalJson(before[field], after[field]);

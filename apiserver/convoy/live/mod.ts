@@ -102,7 +102,11 @@ async function readDocument(
     return { status: 200, headers: { ...HEADERS, "content-type": contentType }, body: chunks.join("") };
   } catch (error) {
     if (error instanceof StatusError && !abort.signal.aborted && error.code >= 500) throw error;
-    throw failure(503, "ServiceUnavailable", "The inspect role did not complete its response; try again");
+    throw failure(
+      503,
+      "ServiceUnavailable",
+      "Convoy's inspect role, which reads live objects, did not complete its response; try again",
+    );
   } finally {
     abort.abort();
   }

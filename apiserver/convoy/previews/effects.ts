@@ -1,4 +1,8 @@
-/** Says what the rollouts of an action delete and revert, and which earlier values they bring back. @module */
+/**
+ * Previews the effects of the rollouts that an action starts: the objects that they delete, the manual changes that
+ * they revert, and the earlier Secret values and configuration that they restore.
+ * @module
+ */
 import {
   activeRender,
   API_VERSION,
@@ -18,10 +22,10 @@ import { managedEntries, type ManagedEntry } from "../../../shared/status/invent
 import type { RollbackPreview } from "../renders/rollback.ts";
 import type { PreviewContext } from "./context.ts";
 
-/** Each Release costs a few reads, and all warnings share 4,096 characters. */
+/** The most Releases that a preview examines. Each costs a few reads, and all warnings share 4,096 characters. */
 const MAX_EXAMINED = 50;
 const MAX_OBJECTS = 10;
-/** The limit of a list that is the subject of its action. */
+/** The most names in a warning that lists what the action is about, such as the workloads of a restart. */
 export const MAX_SUBJECTS = 40;
 const UNLESS_KEPT = "unless they are protected or another Release may need them";
 
@@ -29,7 +33,7 @@ export function listNames(releases: readonly Release[]): string {
   return formatNames(releases.map(({ metadata }) => metadata.name).sort());
 }
 
-/** Adds the rollouts to the answer, one for each distinct diff, and names the objects that they delete. */
+/** Adds the rollouts to the preview, one for each distinct diff, and warns about the objects that they delete. */
 export async function addRollouts(
   ctx: PreviewContext,
   rollouts: readonly (readonly [Release, PlannedRollout])[],
@@ -63,7 +67,7 @@ export async function addRollouts(
   );
 }
 
-/** Returns undefined if the user may not read the diff. */
+/** Reads the summary of a planned rollout's diff. Returns undefined if the user may not read the diff. */
 function readReview(
   { client }: PreviewContext,
   { metadata: { namespace } }: Release,
@@ -141,7 +145,7 @@ function limitExamined<T>({ warn }: PreviewContext, items: readonly T[], subject
   return items.slice(0, MAX_EXAMINED);
 }
 
-/** Warns once for all clusters that have the same list. */
+/** Warns about each Release's list. Clusters that have the same list share one warning. */
 function warnByCluster(
   { warn }: PreviewContext,
   lists: readonly (readonly [Release, string])[],

@@ -1,4 +1,8 @@
-/** Says what keeps an action from reaching a Release's cluster, and which Releases wait for that one. @module */
+/**
+ * Previews the holds that keep an action from taking effect on a Release's cluster, such as a pause, and finds the
+ * other Releases that wait for this Release.
+ * @module
+ */
 import {
   activeRender,
   type Cluster,
@@ -24,13 +28,19 @@ import { tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import type { PreviewContext } from "./context.ts";
 import { listNames } from "./effects.ts";
 
-/** Returns undefined if the user may not read the Cluster, as is usual for one that another namespace has granted. */
+/**
+ * Reads the Release's Cluster. Returns undefined if there is none or the user may not read it, which is usual for a
+ * Cluster that another namespace has granted.
+ */
 export async function readCluster({ client }: PreviewContext, release: Release): Promise<Cluster | undefined> {
   if (isHubOnly(release)) return undefined;
   return await unlessForbidden(ignoreNotFound(client.get<Cluster>(CLUSTERS, getClusterRef(release))));
 }
 
-/** Returns why an unpaused Release cannot write to its cluster, as the continuation of "it". Without `cluster`, its status tells. */
+/**
+ * Returns why an unpaused Release cannot write to its cluster, as a phrase such as "is on a paused Cluster", or
+ * undefined if it can. If `cluster` is undefined, only the Release's status is used.
+ */
 export function describeClusterHold(
   { action }: PreviewContext,
   { status }: Release,
@@ -45,7 +55,7 @@ export function describeClusterHold(
   return isRefused ? `reports ${reason}` : undefined;
 }
 
-/** Returns the warning for a Release that stores a request, but applies nothing now. */
+/** Returns a warning if the Release stores the request but applies nothing now, for example while it is paused. */
 export function describeInactive(
   ctx: PreviewContext,
   release: Release,
@@ -77,7 +87,10 @@ export function describeInactive(
   );
 }
 
-/** Asks the controller's gates. @param isFromSource false for a pinned Render */
+/**
+ * Returns the holds that would delay the rollout of the Render in `row`, using the controller's own gates.
+ * @param isFromSource false for a pinned Render
+ */
 export async function listHolds(
   ctx: PreviewContext,
   release: Release,
@@ -89,7 +102,8 @@ export async function listHolds(
   const { metadata, spec, status = {} } = release;
   const { renderRef } = row;
   const isNew = renderRef !== activeRender(status)?.renderRef;
-  // Reading the neighbors is expensive, and only the start of a rollout waits for them.
+  // Reading the other Releases that this one may wait for is expensive. They delay only the start of a rollout, so skip
+  // them otherwise.
   const mayWait = ctx.action === "resume" || (isNew && !spec.pin) ||
     (ctx.isDryRun && (spec.dependsOn?.length ?? 0) > 0);
   const read = (): ReturnType<typeof readSurroundings> =>
@@ -105,7 +119,7 @@ export async function listHolds(
   return await listRolloutHolds(context, { rendered, objects: render?.objects ?? [] }, revisions);
 }
 
-/** Names the Releases whose rollouts a pause holds, or that its end lets continue. */
+/** Warns about the Releases that wait for this one. Pausing it holds their rollouts, and unpausing it frees them. */
 export async function warnAboutSuccessors(ctx: PreviewContext, release: Release): Promise<void> {
   const { namespace = "", name } = release.metadata;
   if (isPassive(release)) return;

@@ -24,11 +24,11 @@ import type { PreviewContext, SetSnapshot } from "./context.ts";
 import { previewReleaseAction } from "./release.ts";
 import { previewSetAction } from "./set.ts";
 
-/** An action is stored before its preview is made, so this delays only the response. */
+/** The time limit of a preview without a dry run. The action is already stored, so only the response is delayed. */
 const LIMIT_MS = 2_000;
 const DRY_RUN_LIMIT_MS = 10_000;
 const SUBRESOURCES = ["sync", "pin", "mutations", "lifecycle", "approve"];
-/** Bounds what is parsed before the request is authorized. No action needs a larger body to be identified. */
+/** The longest request body that is parsed before authorization. It is enough to identify any action. */
 const MAX_BODY_LENGTH = 16_384;
 
 interface PreviewDeps {
@@ -65,7 +65,7 @@ function identifyAction({ resource, subresource, name }: RequestInfo, request: S
   return typeof suspend === "boolean" ? { action: suspend ? "pause" : "unpause", body: {} } : undefined;
 }
 
-/** Returns undefined for a body that is not JSON. The request's handler reports that. */
+/** Parses a JSON body. Returns undefined if it is too long or invalid, and leaves errors to the request's handler. */
 function parseBody(body: ServerResponse["body"] | undefined, maxLength = MAX_BODY_LENGTH): JsonValue | undefined {
   if (!(typeof body === "string" || body instanceof Uint8Array) || body.length > maxLength) return undefined;
   try {
@@ -83,7 +83,7 @@ async function handleAction(
   { action, body }: Action,
 ): Promise<ServerResponse> {
   const { resource, namespace, name, query } = info;
-  // The audit log tells requests apart by their user object.
+  // The audit log keys authorization decisions by the user object, so the preview's own reads need a copy of it.
   const user = { ...request.user };
   const [client, hub] = [user, LOOPBACK_USER]
     .map((identity) => createKubeClient(inProcessTransport(api, identity), { clock })) as [KubeClient, KubeClient];
@@ -118,7 +118,7 @@ async function handleAction(
   if (failure instanceof Error && !(failure instanceof StatusError)) {
     logger.error("Cannot preview an action", failure, { resource, namespace, name });
   }
-  // The error of a read with the server's permissions may name what the user may not read.
+  // Hide the error's text: after a read with the server's permissions, it may name what the user may not read.
   const cause = typeof failure === "string" ? failure : "the server could not read all that it needs";
   if (failure) warnings.push(`this preview is incomplete, because ${cause}`);
   if (warnings.length > 0) response.headers["warning"] = warningHeader(warnings);
@@ -129,7 +129,7 @@ async function handleAction(
   };
 }
 
-/** Starts with the action, which does not wait for it. */
+/** Reads a set and its Releases. This runs concurrently with the action, which does not wait for it. */
 async function readSet(client: KubeClient, { namespace, name }: RequestInfo): Promise<SetSnapshot> {
   const labelSelector = `${RELEASE_SET}=${setLabel(name)}`;
   const [set, list] = await Promise.all([

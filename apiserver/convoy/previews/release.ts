@@ -33,7 +33,10 @@ import type { PreviewContext } from "./context.ts";
 import { addRollouts, describeHiddenSecrets, warnAboutDrift, warnAboutReturns, warnAboutSubjects } from "./effects.ts";
 import { describeInactive, listHolds, readCluster, warnAboutSuccessors } from "./holds.ts";
 
-/** @param release as the action leaves it */
+/**
+ * Adds the warnings and the planned rollout of an action on a Release to `ctx`.
+ * @param release the Release after the action has changed it
+ */
 export async function previewReleaseAction(ctx: PreviewContext, release: Release): Promise<void> {
   const { action, warn } = ctx;
   if (release.metadata.deletionTimestamp) return;
@@ -68,7 +71,7 @@ export async function previewReleaseAction(ctx: PreviewContext, release: Release
   if (reapplies && !isPassive(release)) await warnAboutDrift(ctx, [release]);
 }
 
-/** Yields the warnings that follow from the Release alone. */
+/** Yields the warnings that need only the request and the Release, and no other object. */
 function* listRequestWarnings({ action, body, now }: PreviewContext, release: Release): Iterable<string> {
   const { metadata: { name, labels }, spec, status = {} } = release;
   const set = labels?.[RELEASE_SET];
@@ -111,7 +114,7 @@ function* listRequestWarnings({ action, body, now }: PreviewContext, release: Re
   }
 }
 
-/** Explains why the named revision, or its absence, may not deploy what the user means. */
+/** Yields the reasons why a sync may not deploy what the user expects. `revision` is empty if the sync names none. */
 function* listSyncWarnings(release: Release, revision: string): Generator<string> {
   const { metadata: { name }, spec, status } = release;
   const flag = formatNamespaceFlag(release);
@@ -129,7 +132,10 @@ function* listSyncWarnings(release: Release, revision: string): Generator<string
   }
 }
 
-/** The response to an unpin no longer has `spec.pin`, but its status is still that from before. */
+/**
+ * Whether a requested rollback has yet to start. This reads the status, because after an unpin the Release has no
+ * `spec.pin`, while its status still describes the pin.
+ */
 function awaitsRollback({ spec: { lifecycle }, status = {} }: Release): boolean {
   if (lifecycle?.action !== "Rollback") return false;
   return status.lifecycle?.id !== lifecycle.id ||
@@ -146,7 +152,8 @@ async function selectRender(
   const warn = (text: string): void => ctx.warn(`release "${name}": ${text}`);
   const { reason = "", message } = findCondition(status.conditions, "Applied") ?? {};
   const pin = activePin(release, ctx.now);
-  // A request that fetches may find the fix, so only a dry run describes the last fetch.
+  // A request that triggers a fetch may find a fixed revision, so do not report the last fetch's failure then, except
+  // in a dry run.
   const isFinal = ctx.isDryRun || pendingFetchRequest(release) === undefined;
   if (isFinal && !pin && UNRENDERED.includes(reason)) {
     warn(`the newest revision cannot be deployed: ${reason}: ${message}`);
@@ -159,20 +166,21 @@ async function selectRender(
   if (!row) return ctx.isDryRun ? void warn("nothing has been rendered yet, so there is no preview") : undefined;
   const explain = async (row: RenderRow, isFromSource: boolean): Promise<Blocked[]> => {
     const holds = await listHolds(ctx, release, cluster, row, isFromSource);
-    // The other warnings say that nothing at all is applied.
+    // Other warnings already say that a suspended or retired Release applies nothing, so report those holds only for
+    // the pending Render.
     const shown = row === next ? holds : holds.filter(({ reason }) => reason !== "Suspended" && reason !== "Retired");
     for (const { reason, message } of shown) {
       if (isFinal || reason !== "WaitingForSync") warn(`revision ${row.revision} would keep waiting: ${message}`);
     }
     return holds;
   };
-  // A confirmation of deletions asks for no new revision.
+  // A sync that confirms a prune does not ask for a new revision.
   const asksForNext = ctx.action === "unpause" || (ctx.action === "sync" && !ctx.body["prune"]);
   if (asksForNext && pinned && next && next.renderRef !== pinned.renderRef) await explain(next, true);
   const holds = await explain(row, !pinned);
-  // A wait for other Releases can end at any moment, so its changes belong to this request.
+  // A wait for other Releases can end at any moment, so the preview treats the rollout as part of this request.
   const follows = pinned !== undefined || holds.every(({ reason }) => reasonHas(reason, "waitsForReleases"));
-  // Naming a revision as the fix does not change what it contains.
+  // Ignore the annotation that declares a revision to be the fix. It can still contain what was rolled back.
   const { [FIX_CONFIRMED]: _, ...annotations } = release.metadata.annotations ?? {};
   const isReturn = row.renderRef !== active?.renderRef &&
     (isRolledBack({ ...release, metadata: { ...release.metadata, annotations } }, row.renderRef) ||

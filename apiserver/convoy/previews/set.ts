@@ -64,14 +64,17 @@ import {
   listUnpinWarnings,
 } from "./steps.ts";
 
-/** Each needs the Releases of its cluster. */
+/** The most Releases whose dependencies and cluster waves are checked. Each check reads its cluster's Releases. */
 const MAX_ORDERED = 10;
 
-/** @param set as the action leaves it */
+/**
+ * Adds the warnings and the planned rollouts of an action on a ReleaseSet to `ctx`.
+ * @param set the set after the action has changed it
+ */
 export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, snapshot: SetSnapshot): Promise<void> {
   const { action, body, warn, now } = ctx;
   const { set: before = set, members } = snapshot;
-  // A sync that retries nothing only fetches for another command.
+  // A sync with `retry: false` only fetches the sources on behalf of another command, so it needs no preview.
   if (action === "pause" || body["retry"] === false) return;
   if (set.spec.suspend) {
     warn(`no Release changes until "convoy unpause releaseset/${set.metadata.name}${formatNamespaceFlag(set)}"`);
@@ -129,12 +132,12 @@ export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, sna
       : `the next opens at ${new Date(opensAt).toISOString()}`;
     warn(`${describeStep(set, step)} waits for a window, and ${when}`);
   }
-  // The other Releases of a step already have its content.
+  // Only Releases that wait for a revision can change. The others already have what their step deploys.
   const outdated = members?.filter(readAwaitedRevision);
   const free = warnAboutMembers(ctx, set, steps, outdated, clusters, false);
   if (!ctx.isDryRun || action === "sync" || action === "unpin") return;
   const changing = selectMembers(set, steps, outdated);
-  // The report of an approval has its changes.
+  // An approval needs no rollouts here, because its own report shows the changes.
   if (action === "unpause") {
     await addMemberRollouts(ctx, changing, (one) => readAwaitedRevision(one)?.preview?.renderRef);
   }
@@ -189,7 +192,7 @@ async function previewPins(
   if (unfinished.length > 0) {
     warn("the last rollback has not finished, so this one repeats it. To go further back, name the revision");
   } else if (isRollback && equalJson(before.spec.pins, set.spec.pins)) {
-    // A plan from the new pins would describe the next rollback.
+    // The snapshot already has the new pins, so planning from it would describe the next rollback, not this one.
     return warn("this preview is incomplete, because the set could not be read before the rollback");
   }
   const rollback = isRollback && planRollback(before, step, ctx.now, revision);
@@ -226,7 +229,10 @@ function selectMembers(set: ReleaseSet, steps: readonly number[], members: reado
   return members.filter((release) => steps.some((step) => step === (findReleaseStep(set, release) ?? step)));
 }
 
-/** Names the Releases of these steps that do not change now, and the Clusters that get no new one. Returns the others. */
+/**
+ * Warns about the Releases of these steps that are held and do not change now, and about the Clusters on which no
+ * Release is created. Returns the Releases that are not held.
+ */
 function warnAboutMembers(
   ctx: PreviewContext,
   set: ReleaseSet,

@@ -1,4 +1,7 @@
-/** The warnings about an action on the steps of a ReleaseSet that follow from the set alone. @module */
+/**
+ * Builds the warnings about approving, unpinning or rolling back the steps of a ReleaseSet. It sends no requests.
+ * @module
+ */
 import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
 import { NOTE } from "../../../shared/api/preview/mod.ts";
 import {
@@ -56,7 +59,10 @@ export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned 
   yield `cluster ${formatNames(returned)}: already rolled back automatically; roll back again to go further`;
 }
 
-/** Says whether the steps that were rolled back deploy the named fix, or else the newest revision. */
+/**
+ * Returns the warnings for an unpin. They say whether the steps that were rolled back will deploy the revision that the
+ * user declares as the fix or, if there is none, the newest revision.
+ */
 export function listUnpinWarnings(
   { query, now }: PreviewContext,
   before: ReleaseSet,
@@ -97,7 +103,10 @@ function describeNewest(set: ReleaseSet, step: number): string {
     `If it needs no further fix, run "${formatFixCommand(set, step, newest)}${formatNamespaceFlag(set)}"`;
 }
 
-/** The changes of a step that has deployed nothing start from nothing, although its clusters may have the objects. */
+/**
+ * Returns a warning if a step has deployed nothing yet, but one of its clusters has objects of an earlier Release. The
+ * step's diff starts from nothing, so it shows those objects as added.
+ */
 export function describeTakeover(set: ReleaseSet, step: number, clusters: readonly Cluster[]): string | undefined {
   const { namespace = "", name } = set.metadata;
   const { revision, clusterNames = [] } = listSteps(set)[step - 1] ?? {};

@@ -40,7 +40,7 @@ import { negotiateFormat, streamResponse } from "./output_format.ts";
 export interface RollbackPreview {
   /** The name of the Release. */
   name: string;
-  /** The Render that it had with that content. It is unset if that is no longer retained. */
+  /** The earlier Render that the Release returns to. It is unset if that Render is no longer retained. */
   renderRef?: string | undefined;
   /** The Secrets that go back to an earlier value: referenced ones, and objects of the Render. */
   secrets: string[];
@@ -118,7 +118,7 @@ async function describeReturn(
   );
   const written = [...selectManagedObjects(to.objects), ...hooks.map(({ object }) => object)]
     .filter((object) => !findSkipMarker(object, object));
-  // A value that the active Render supplies goes back.
+  // A Secret value stays as it is, unless the active Render supplies a different one, which the rollback reverts.
   const stays = (value: ClusterValue): boolean =>
     [undefined, readValue(to.objects, value)].includes(readValue(from.objects, value));
   const whole = to.clusterValues?.filter((value) => !value.spans && stays(value)) ?? [];

@@ -69,7 +69,7 @@ export class NamespaceWorker {
     });
   }
 
-  /** Names the objects that the namespace waits for, in the condition that Kubernetes uses for them. */
+  /** Lists the objects that a terminating namespace waits for in its `NamespaceContentRemaining` condition. */
   async #reportRemaining(name: string): Promise<void> {
     const remaining = this.#terminating.get(name);
     if (!remaining?.size) return;

@@ -203,7 +203,7 @@ export async function listObjects(
         ...(after === undefined ? {} : { after }),
         ...(limit > 0 ? { limit: selector ? Math.max(limit, 500) : limit } : {}),
         ...(listRevision === undefined ? {} : { revision: listRevision }),
-        // A filter reads fields that a summary lacks.
+        // A summary has only some metadata, so it cannot be used with `selector.filter`, which reads other fields.
         needsValue: selector?.labels.length && !selector.filter
           ? (summary) => matchesSummary(selector, summary)
           : undefined,

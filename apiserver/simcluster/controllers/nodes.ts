@@ -8,7 +8,7 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { RESOURCES, type SimContext, type SimController } from "./contract.ts";
 import { buildCondition, getControllerRef, getName, getNamespace, getUid } from "./fields.ts";
 
-/** Stands in for the kubelet's confirmation of a deletion. */
+/** Keeps a deleted Pod of a lost node in place, as if the kubelet had not confirmed the deletion. */
 const FINALIZER = "simcluster.convoy.kumodo.io/lost-node";
 
 export const nodes: SimController = {
@@ -28,7 +28,10 @@ export function isOnLostNode(pod: JsonObject, ctx: SimContext): boolean {
   return ctx.lostNodes.has(getString(pod, "spec", "nodeName"));
 }
 
-/** Does what the node controller does to the Pod of a lost node, and undoes it. Returns whether the kubelet must leave it. */
+/**
+ * Marks the Pod of a lost node as not ready, as the node controller does, and blocks its deletion until the node
+ * returns. Returns whether the simulated kubelet must skip the Pod.
+ */
 export async function followNode(pod: JsonObject, ctx: SimContext): Promise<boolean> {
   const isLost = isOnLostNode(pod, ctx);
   const metadata = getObject(pod, "metadata");
@@ -48,8 +51,9 @@ export async function followNode(pod: JsonObject, ctx: SimContext): Promise<bool
 }
 
 /**
- * Replaces outdated Pods as far as the unavailable ones allow, and counts the Pods. Returns undefined for a workload that
- * has had no Pod on a lost node since it was last complete, whose status comes from timers.
+ * Rolls out a workload that has Pods on a lost node. Replaces as many outdated Pods as `maxUnavailable` allows, and
+ * returns the numbers of ready and updated Pods. Returns undefined if the workload has had no Pod on a lost node since
+ * it was last complete, in which case timers decide its status.
  */
 export async function rollAroundLostPods(
   owner: JsonObject,

@@ -9,7 +9,10 @@ const PVC_PROTECTION = "kubernetes.io/pvc-protection";
 const PV_PROTECTION = "kubernetes.io/pv-protection";
 const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
 
-/** Binds a claim `delays.bind` after its creation or, with WaitForFirstConsumer, after its first pod appears. It grows at once. */
+/**
+ * Binds a claim when `delays.bind` has passed since its creation or, with WaitForFirstConsumer, since its first Pod
+ * appeared. A bound claim is resized immediately.
+ */
 export const claims: SimController = {
   resource: RESOURCES.PersistentVolumeClaim,
   async reconcile(object, ctx) {

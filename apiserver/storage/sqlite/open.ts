@@ -103,7 +103,7 @@ export function openDatabase(file: string): DatabaseSync {
   }
 }
 
-/** Connects to an existing file. The runtime refuses a path with a symbolic link in any of its parts. */
+/** Connects to an existing file. The path is resolved first, because Deno refuses one with a symbolic link in it. */
 export function connect(file: string): DatabaseSync {
   return new DatabaseSync(Deno.realPathSync(file));
 }

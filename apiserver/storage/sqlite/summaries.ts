@@ -1,12 +1,16 @@
-/** Lets a list with a label selector skip the Releases that it does not select, without decoding them. @module */
+/**
+ * Caches a summary of each stored Release: its namespace, labels and owners. A list with a label selector uses the
+ * summaries to skip the Releases that do not match, without decoding them.
+ * @module
+ */
 import { LRUCache } from "lru-cache";
 import { GROUP, RELEASES } from "../../../shared/api/mod.ts";
 import { summarize } from "../cache/mod.ts";
 import type { ListOptions, StoredValue } from "../contract.ts";
 
-/** Every request about a set lists its Releases by label. */
+/** Only Releases are summarized, because every request about a ReleaseSet lists its Releases by label. */
 const PREFIX = `/${GROUP}/${RELEASES.plural}/`;
-/** In characters. This holds about 30,000 Releases. */
+/** The size limit of the cache, in characters. It holds the summaries of about 30,000 Releases. */
 const MAX_SIZE = 8 * 2 ** 20;
 
 /** Returns the value of a listed row, or its summary. */
@@ -18,7 +22,7 @@ export class Summaries {
     sizeCalculation: ({ value }, key) => key.length + value.length,
   });
 
-  /** Returns undefined if the list must decode every value. */
+  /** Returns a reader that uses and fills the cache for one list, or undefined if the list must decode every value. */
   createReader(prefix: string, { needsValue }: ListOptions): ValueReader | undefined {
     if (!needsValue || !prefix.startsWith(PREFIX)) return undefined;
     return (key, revision, decode) => {

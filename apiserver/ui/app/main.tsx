@@ -22,7 +22,7 @@ takeTokenFromLink();
 addEventListener("hashchange", takeTokenFromLink);
 if (location.pathname === CALLBACK_PATH) {
   const returnTo = findReturnAddress();
-  // The browser's history can return to this address after the sign-in.
+  // The browser's history can return to this address after the sign-in, which must not be finished twice.
   if (isSigningIn() || !currentSession()) {
     await finishOidcSignIn().then(signIn, (error) => signOut(`Cannot sign in: ${describeOidcError(error)}`));
   }

@@ -5,7 +5,10 @@ export type Labels = Readonly<Record<string, string>> | undefined;
 /** `KEY in (A,B)`, `KEY notin (A,B)`, `KEY=VALUE`, `KEY==VALUE`, `KEY!=VALUE` or `!KEY`. */
 const REQUIREMENT = /(?<=^|[\s,])(?:([\w./-]+)(?:\s+(not)?in\s*\(([^)]*)\)|(!)?==?([\w.-]*))|!([\w./-]+)),?/g;
 
-/** The function returns whether the text has every word in any case, and the labels match every selector. */
+/**
+ * Returns a function that tests an item against the query. The item's text must contain every word, ignoring case, and
+ * its labels must match every selector.
+ */
 export function createMatcher(query: string): (text: string, labels?: Labels) => boolean {
   const tests = [...query.matchAll(REQUIREMENT)].map(([, key = "", not, list, bang, value = "", absent]) => {
     const values = list?.split(",").map((one) => one.trim()) ?? [value];

@@ -18,7 +18,7 @@ export function saveScroll(): void {
   history.replaceState(Object.fromEntries(scrolled.map(([key, one]) => [key, [one.scrollLeft, one.scrollTop]])), "");
 }
 
-/** Keeps trying until the page has grown enough, or the user acts. */
+/** Restores the saved positions. It retries until the page has grown enough, the user acts, or time runs out. */
 export function restoreScroll(): void {
   restoring?.abort();
   const wanted: Positions = { ...history.state };

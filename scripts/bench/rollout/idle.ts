@@ -1,4 +1,4 @@
-/** Compares the CPU time of an idle hub that has ReleaseSets with one that has as many Releases. @module */
+/** Compares the CPU time of two idle hubs: one with ReleaseSets, and one with as many standalone Releases. @module */
 import { setTimeout as wait } from "node:timers/promises";
 import { readUsage } from "../convoy_process.ts";
 import { startProfile } from "../cpu_profile.ts";
@@ -8,7 +8,7 @@ import type { CommitOptions } from "./commits.ts";
 import { withTarget } from "./kustomizations.ts";
 import { withConvoy } from "./workloads.ts";
 
-/** Covers the last reconciles of the install, and the garbage collections that follow it. */
+/** The wait before measuring. It covers the install's last reconciles and the garbage collections that follow. */
 const SETTLE_MS = 45_000;
 const MAX_RATIO = 1.5;
 

@@ -1,4 +1,8 @@
-/** Compares the CPU time of `convoy switch` for a following root with that for a tenth of its applications. @module */
+/**
+ * Measures how the CPU time of `convoy switch` scales, by switching a following root with N applications and one with a
+ * tenth as many.
+ * @module
+ */
 import { convoyCommand } from "../../../cli/common/self.ts";
 import { buildAccess } from "../../../cli/create/bootstrap.ts";
 import { type Application, APPLICATIONS, isRefreshing, REFRESH } from "../../../cli/switch/argocd/application.ts";
@@ -38,7 +42,10 @@ export async function benchSwitch({ releases }: { releases: number }): Promise<R
   return [...rows, createRow("Switch: CPU time for ten times the applications", times[1]! / times[0]!, "×", MAX_RATIO)];
 }
 
-/** @param program starts another build of Convoy, for the hub and the command */
+/**
+ * Measures `convoy switch` for a following root with `count` applications.
+ * @param program the command line of another build of Convoy, which then runs both the hub and the switch
+ */
 export async function measureSwitch(
   count: number,
   program?: string[],

@@ -11,7 +11,9 @@ import { createRow, type Row } from "../rows.ts";
 const LINES = 20_000;
 const ROUNDS = 5;
 
-/** Every line of the diff is a change, so that each one needs its words compared. */
+/**
+ * Builds a report with `count` objects. Every line of its diff is a change, so the UI must compare the words of each.
+ */
 function buildReport(count: number): Partial<PlanReport> {
   const length = LINES / count / 2;
   const objects = Array.from(

@@ -19,7 +19,7 @@ const FILTERS = [
 const SORTS = [1, 3, 5].flatMap((column) => Array(3).fill(press(`th:nth-child(${column}) .sort`)));
 const SEARCHES = ["a", "app-3", "web:"].map((text) => type(".search input", text));
 
-/** Returns the median of each action's time until the next frame is painted, for the slowest action. */
+/** Times each action until the next frame is painted, over several rounds. Returns the slowest action's median. */
 async function measure(page: Page, actions: readonly string[]): Promise<number> {
   const times: number[][] = actions.map(() => []);
   for (let round = 0; round < ROUNDS; round++) {
@@ -38,7 +38,7 @@ async function measure(page: Page, actions: readonly string[]): Promise<number> 
   return Math.max(...times.map((all) => all.toSorted((a, b) => a - b)[Math.floor(ROUNDS / 2)]!));
 }
 
-/** @param page shows the whole Fleet as a grid */
+/** Measures filtering, sorting and searching. `page` must show the whole Fleet as a grid. */
 export async function measureFinding(page: Page): Promise<Row[]> {
   const rows = [createRow("Fleet: filtering the grid, slowest", await measure(page, FILTERS), "ms", GOAL_MS)];
   await page.getByRole("button", { name: "List" }).click();

@@ -7,12 +7,12 @@ import { measureScrolling, percentile, waitFor } from "./timing.ts";
 
 const ROUNDS = 5;
 const GRAPH = '[role="tree"]';
-/** All Pods arrive in one response. */
+/** Selects a Pod's card. All Pods arrive in one response, so it is enough to wait for one. */
 const POD = `${GRAPH} [data-card^="Pod/"]`;
 
 /** Measures from the start of a page load until the Pods are drawn, with nothing folded. */
 export async function measureGraph(page: Page, system: System): Promise<Row[]> {
-  // This closes the log of the previous measurement.
+  // Leave the page of the previous measurement, which closes its log stream.
   await page.goto(new URL("/ui/clusters", page.url()).href);
   await system.addRelease("graph");
   await system.untilRolledOut("graph", 600_000);

@@ -6,7 +6,10 @@ import { apiPath, type KubeObject, RELEASES } from "./resources.ts";
 
 const TYPING_PAUSE_MS = 200;
 
-/** @param release any that the user may read, because the search is a subresource of Releases */
+/**
+ * Returns the recent commits that match `text`, once the user has paused typing.
+ * @param release any Release that the user may read, because the search is a subresource of Releases
+ */
 export function useCommitSearch(text: string, release: KubeObject | undefined): Loaded<CommitInfo[]> {
   const [settled, setSettled] = useState("");
   useEffect(() => {

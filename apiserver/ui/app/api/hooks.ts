@@ -36,7 +36,9 @@ export interface ListOptions<T> {
   /** Sends no request, for example while the selector is not known yet. */
   skip?: boolean;
   format?: ListFormat<T>;
-  /** Polls where watches would have to take turns, so that it does not delay them. */
+  /**
+   * If the browser has so few connections that watches take turns, this list polls instead, so as not to delay them.
+   */
   isSecondary?: boolean;
   /** Lists again whenever this value changes. */
   refresh?: unknown;

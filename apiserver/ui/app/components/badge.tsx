@@ -7,7 +7,7 @@ export type Tone = "ok" | "bad" | "warn" | "progress" | "paused" | "unknown" | "
 /** The condition types that make up a Release's four signals. */
 export const SIGNALS = ["Applied", "InSync", "Healthy", "RolloutSucceeded"] as const;
 
-/** A title names the subject, because the badge next to it often has the name of the condition. */
+/** The title of each condition. It is a noun, such as "Health", because the badge next to it often says "Healthy". */
 export const SIGNAL_TITLES: Readonly<Record<typeof SIGNALS[number], string>> = {
   Applied: "Apply",
   InSync: "Sync",

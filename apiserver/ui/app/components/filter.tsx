@@ -1,4 +1,4 @@
-/** The filters of lists, which keep their values in the URL. @module */
+/** A drop-down filter for lists, which keeps its value in the URL. @module */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { useQuery } from "../router.ts";
@@ -14,7 +14,7 @@ export interface FilterProps {
   format?(value: string): string;
 }
 
-/** Renders nothing if there is nothing to choose. */
+/** Shows a drop-down of the options, or nothing if there are none. */
 export function Filter({ name, all, options, format = (value) => value }: FilterProps): JSX.Element | null {
   const [value, setValue] = useQuery(name);
   const children = useMemo(

@@ -11,7 +11,7 @@ export interface Sortable<T> {
 
 const toId = (title: string): string => title.toLowerCase().replaceAll(" ", "-");
 
-/** Equal rows keep their order. */
+/** Returns the rows in the order that the `sort` query parameter selects. Equal rows keep their order. */
 export function useSorted<T>(rows: readonly T[], columns: readonly Sortable<T>[]): readonly T[] {
   const [sort] = useQuery("sort");
   const sortBy = columns.find(({ title }) => toId(title) === sort.replace(/^-/, ""))?.sortBy;
@@ -23,12 +23,15 @@ export function useSorted<T>(rows: readonly T[], columns: readonly Sortable<T>[]
   }, [rows, sort]);
 }
 
-/** `Intl.Collator` gives nearly the same order, but takes several times as long. */
+/**
+ * Returns a sort key that ignores case and orders numbers by value. `Intl.Collator` gives nearly the same order, but
+ * takes several times as long.
+ */
 function toKey(value: string | number = ""): string | number {
   return typeof value === "number" ? value : value.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(12, "0"));
 }
 
-/** Each press selects the next of: ascending, descending, and the list's own order. */
+/** Shows a sortable column header. Pressing it cycles through ascending, descending and the list's default order. */
 export function SortHeader({ title, ...attributes }: { title: string } & JSX.IntrinsicElements["th"]): JSX.Element {
   const [sort, setSort] = useQuery("sort");
   const id = toId(title);

@@ -10,7 +10,10 @@ import { createTableFormat, type FleetApplication, type FleetRelease, hasState, 
 export const SET_LABEL = `${GROUP}/release-set`;
 
 export interface FleetFilter {
-  /** Words are found in names, the version and the last change. A selector matches the labels of the Release and its set. */
+  /**
+   * The search text. Its words match names, the version and the last change. Its label selectors match the labels of
+   * the Release and its set.
+   */
   query?: string;
   cluster?: string;
   application?: string;
@@ -24,7 +27,7 @@ export function useFleetReleases(
   skip = false,
 ): Loaded<FleetRelease[]> {
   const format = useMemo(createTableFormat, []);
-  // A loop that stops changes the cells without a watch event.
+  // Cells become stale without a watch event when a controller or the observer stops, so list again then.
   const list = useList(RELEASES, { namespace, labelSelector, skip, format, refresh: JSON.stringify(stale) });
   return { ...list, data: useMemo(() => list.data && sortByUrgency(list.data), [list.data]) };
 }

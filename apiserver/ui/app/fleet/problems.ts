@@ -15,14 +15,14 @@ import { apiPath, CLUSTERS, RELEASE_INVENTORIES, SOURCE_RESOURCES } from "../api
 import { SET_LABEL } from "./applications.ts";
 import { CHILD_FAILING, type FleetApplication, type FleetRelease } from "./model.ts";
 
-/** Each of these parents needs a request. */
+/** The most parent Releases whose inventories are loaded. Each inventory needs a request. */
 const MAX_PARENTS = 30;
-/** The label of a set with a long name ends with a digest. */
+/** Matches a set's name that was shortened to fit in a label. Such a name ends with a digest. */
 const SHORTENED_NAME = /^.{40,}-[0-9a-f]{10}$/;
 
-/** What a filter does not change. */
+/** The data from which problems are found, besides the Releases. The page's filters do not change it. */
 export interface Surroundings {
-  /** Undefined while they load, or if the user may not list them. */
+  /** The ReleaseSets. Undefined while they load, or if the user may not list them. */
   sets: readonly ReleaseSet[] | undefined;
   /** The Clusters, sources and Notifications that the user may list. */
   objects: Reporter[];
@@ -52,7 +52,10 @@ export function useSurroundings(
   }), [...lists, data, sets, staleness]);
 }
 
-/** @param isFiltered omits the Clusters, sources and Notifications, as `convoy status` does with a selector */
+/**
+ * Returns the problems of the applications, and of the Clusters, sources and Notifications.
+ * @param isFiltered omits the Clusters, sources and Notifications, as `convoy status` does with a selector
+ */
 export function findProblems(
   applications: readonly FleetApplication[],
   { sets, objects, inventories, staleness }: Surroundings,
@@ -88,7 +91,7 @@ export function isRepeatingParent(release: FleetRelease, { repeatingParents }: P
   return repeatingParents.size > 0 && repeatingParents.has(toKey(release));
 }
 
-/** Returns the applications as they are shown: a parent that fails only because of a child waits for that child. */
+/** Returns the applications for display. A parent that fails only because of a child is shown as waiting instead. */
 export function markFailingParents(applications: readonly FleetApplication[], list: ProblemList): FleetApplication[] {
   const isRepeating = (release: FleetRelease): boolean =>
     release.state === "Failing" && isRepeatingParent(release, list);

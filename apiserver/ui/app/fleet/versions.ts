@@ -26,7 +26,7 @@ export interface RowVersions {
 type Tags = Map<string, string>;
 
 const CHART = "chart ";
-/** More images with one tag are counted. */
+/** The most images with the same tag that a label names. For more, it shows their number. */
 const MAX_NAMED = 2;
 const rows = new WeakMap<Line, RowVersions>();
 
@@ -45,7 +45,7 @@ function compare(releases: FleetRelease[]): RowVersions {
   const differing = names.filter((name) => all.some((tags) => tags.get(name) !== all[0]!.get(name)));
   const shown = differing.length > 0 ? differing : names.filter((name, index) => index === 0 || name === CHART);
   const hasCommonImage = names.some((name) => name !== CHART && all.every((tags) => tags.has(name)));
-  // A long list starts with the last change instead.
+  // The main image comes first, except in a list of the maximum length, which starts with the last change.
   const main = names.length < MAX_STEP_VERSIONS ? names[0] : undefined;
   function toLabel(tags: Tags): string {
     const own = shown.filter((name) => tags.has(name));
@@ -55,7 +55,8 @@ function compare(releases: FleetRelease[]): RowVersions {
     if (own.length > MAX_NAMED && !own.includes(CHART) && new Set(own.map((one) => tags.get(one))).size === 1) {
       return `${tags.get(own[0]!)} (${own.length} images)`;
     }
-    // The application's main image needs no name. A Release that lacks the differing images shows its own main one.
+    // Show only the tag of the application's main image. A Release that has none of the images that differ between
+    // clusters shows its own first image.
     return own.map((name) => `${name === main && own.length <= MAX_NAMED ? "" : name}${tags.get(name)}`).join(
       ", ",
     ) ||
@@ -97,7 +98,7 @@ function toTags(images: string[], [chart]: string[]): Tags {
   for (const image of images.filter((item) => !item.startsWith("+"))) {
     const [, name, tag] = /^([^:@]*):?(.*)$/.exec(shortenImage(image))!;
     const earlier = tags.get(`${name}:`)?.split(", ") ?? [];
-    // The order of the images can differ between clusters.
+    // Sort the tags, because the order of the images can differ between clusters.
     tags.set(`${name}:`, [...earlier, tag || (name === "[redacted]" ? name : "latest")].sort().join(", "));
   }
   if (chart) tags.set(CHART, parseChart(chart)?.version ?? chart);

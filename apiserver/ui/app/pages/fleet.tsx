@@ -263,7 +263,7 @@ function Roots({ releases }: { releases: FleetRelease[] }): JSX.Element {
   );
 }
 
-/** Enter opens the page of a commit whose hash is in the box. */
+/** Shows the box that filters the fleet. If it contains a commit's hash, Enter opens that commit's page. */
 function SearchBox(): JSX.Element {
   const [value, setValue] = useQuery("q");
   const namespace = useNamespace();
@@ -285,7 +285,10 @@ function SearchBox(): JSX.Element {
   );
 }
 
-/** The table has only the last change of each Release, so the server searches the earlier commits. */
+/**
+ * Says that no Release matches, and lists the commits that do. The table has only the last change of each Release, so
+ * the server is asked to search the earlier commits.
+ */
 function NoMatch({ anyRelease }: { anyRelease: FleetRelease | undefined }): JSX.Element {
   const namespace = useNamespace();
   const { data: commits = [] } = useCommitSearch(useQuery("q")[0].trim(), anyRelease);

@@ -19,7 +19,7 @@ import { objectHref, withQuery } from "../router.ts";
 import { type FleetApplication, type FleetRelease, TONES } from "../fleet/model.ts";
 
 const SHOWN = 6;
-/** Each Release of the list can need a request. */
+/** The number of problems that the button adds. It is limited because each Release in the list can need a request. */
 const SHOWN_MORE = 30;
 
 const PAGES = [RELEASES, RELEASE_SETS, CLUSTERS, ...SOURCE_RESOURCES];
@@ -29,7 +29,8 @@ export function Causes(
 ): JSX.Element | null {
   const [limit, setLimit] = useState(SHOWN);
   if (problems.length === 0) return null;
-  // Failures must not displace stale results, every approval, or a crash loop whose rollout has not timed out yet.
+  // Always show the first stale and the first waiting problem. Otherwise, failures could hide stale results, all
+  // approvals, or a crash loop whose rollout has not timed out yet.
   const kept = ["Stale", "Waiting"].map((wanted) => problems.find(({ state }) => state === wanted));
   const shown = problems.filter((problem, index) => index < limit || kept.includes(problem));
   return (
@@ -100,7 +101,7 @@ function ObjectLink({ object }: { object: ProblemObject }): JSX.Element {
   return page ? <NameLink href={page} name={text} /> : <strong class="truncate">{text}</strong>;
 }
 
-/** An action changes one object, so a problem of several has only a link. */
+/** Offers a way to fix a problem. An action changes one object, so a problem of several objects gets only a link. */
 function Remedy({ problem, applications }: { problem: Problem; applications: FleetApplication[] }): JSX.Element | null {
   const { kind, objects: [first, ...others] } = problem;
   const page = findPage(first!);

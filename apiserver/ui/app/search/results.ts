@@ -1,4 +1,4 @@
-/** Lists what the search of the whole UI has found. @module */
+/** Builds the list of results for the global search dialog. @module */
 import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import { type CommitInfo, parseVersionChange } from "../../../../shared/api/state/mod.ts";
 import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
@@ -20,7 +20,10 @@ export interface SearchResult {
 const MAX_APPLICATIONS = 6;
 const MAX_OTHERS = 4;
 
-/** @param namespace the one that the user has chosen, or "" */
+/**
+ * Returns the search results for `query`.
+ * @param namespace the namespace that the user has chosen, or ""
+ */
 export function listResults(
   query: string,
   namespace: string,
@@ -58,7 +61,7 @@ export function listResults(
       state: { word: state, tone: TONES[state] },
     };
   }
-  // The commit's page can explain a hash that the search does not know, or has not found yet.
+  // Offer a hash even if the search has not found it, because the commit's page can still say more about it.
   const known: CommitInfo[] = commits.length === 0 && isCommitHash(query) ? [{ sha: query }] : commits;
   const ofCommits = known.map(({ sha, subject, author }): SearchResult => ({
     kind: "Commit",

@@ -1,4 +1,4 @@
-/** The search of the whole UI, which the top bar and the keyboard open. @module */
+/** The global search dialog, which opens from the top bar or with a keyboard shortcut. @module */
 import type { JSX } from "preact";
 import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { ReleaseSet } from "../../../../shared/api/mod.ts";
@@ -12,7 +12,10 @@ import { navigate } from "../router.ts";
 import { useCommitSearch } from "../api/commit_search.ts";
 import { listResults } from "./results.ts";
 
-/** Ctrl+K opens the search. `/` goes to the page's own filter, if it has one. */
+/**
+ * Shows the button that opens the search. Ctrl+K opens it too, and so does `/` unless the page has its own filter to
+ * focus.
+ */
 export function SearchButton({ namespace }: { namespace: string }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   useLayoutEffect(() => {
@@ -57,12 +60,12 @@ function Search({ chosen, close }: { chosen: string; close(): void }): JSX.Eleme
       listResults(query, chosen, { releases: releases.data ?? [], sets: sets.data ?? [], commits: commits.data ?? [] }),
     [query, releases.data, sets.data, commits.data],
   );
-  // The results can change their order while the user chooses.
+  // Track the selection by its link, not its index, because the results can be reordered while the user chooses.
   const [selected, select] = useState("");
   const active = Math.max(0, results.findIndex(({ href }) => href === selected));
   const id = useId();
   const input = useRef<HTMLInputElement>(null);
-  // The dialog moves the focus when it opens, which is after the effects of its children.
+  // The dialog moves the focus when it opens, which is after this effect, so focus the input in a microtask.
   useLayoutEffect(() => queueMicrotask(() => input.current?.focus()), []);
   useEffect(() => document.getElementById(`${id}-${active}`)?.scrollIntoView({ block: "nearest" }), [active]);
 

@@ -6,13 +6,13 @@ import { settings } from "../api/session.ts";
 
 export interface Identity {
   user: string;
-  /** Empty if the user may list Releases in all namespaces. */
+  /** The namespace in which the lists start. Empty if the user may list Releases in all namespaces. */
   namespace: string;
   /** The namespaces of a user who may list Releases in only some. */
   namespaces: string[];
 }
 
-/** Rejects only if the signal aborts. */
+/** Loads the user's name and namespaces, retrying until the server answers. It rejects only if the signal aborts. */
 export async function loadIdentity(signal: AbortSignal): Promise<Identity> {
   const [user, seesAll] = await Promise.all([
     untilAnswered(signal, readUser, ""),

@@ -38,7 +38,7 @@ export interface Tool {
 }
 
 const FLUX_WORKERS = 20;
-/** Flux's page on vertical scaling advises a tmpfs for the temporary files of its builds. */
+/** A tmpfs for the temporary files of Flux's builds, as Flux's page on vertical scaling advises. */
 const TMPFS = "/dev/shm";
 const HELM_PROCESSES = 4;
 

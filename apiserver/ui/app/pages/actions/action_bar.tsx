@@ -16,7 +16,7 @@ import { DryRunDiffs, DryRunWarnings, useDryRun } from "./dry_run.tsx";
 /** The values of a dialog's inputs by name. An input that the user has not changed is absent. */
 export type Form = Partial<Record<string, string>>;
 
-/** Describes the action itself. The server says what it will do in the current state. */
+/** The dialog's general description of an action. The server's dry run adds what it will do in the current state. */
 export interface Preview {
   summary: ComponentChildren;
   warning?: string;
@@ -36,13 +36,16 @@ export interface Action {
   /** The permission that the action needs. It also determines the path and method of the request. */
   access: Access & { verb: keyof typeof METHODS };
   style?: "primary" | "danger";
-  /** The Release that it changes, so that the server's messages can name its versions. */
+  /** The Release that the action changes. It is used to name the versions that the server's messages mention. */
   release?: Release;
   /** The state that the preview depends on. If it changes, the user has to review the action again. */
   basis: unknown;
-  /** The pins that a rollback replaces. Once they have changed, another review would go back past another user's choice. */
+  /**
+   * The pins that a rollback replaces. If they change while the dialog is open, it does not offer to review the action
+   * again, because the rollback would then go back past the version that another user chose.
+   */
   pins?: string;
-  /** Whether it can be confirmed before the server has previewed it, as an incident requires. */
+  /** Whether the user can confirm the action without waiting for the server's preview, as is needed in an incident. */
   isUrgent?: boolean;
   hasReason?: boolean | "required";
   preview(form: Form): Preview;
@@ -187,7 +190,10 @@ function send(
   return request(path, { method: METHODS[verb], body: body?.(form), ...signal && { signal } });
 }
 
-/** Replaces the reasons, which do not change the answer. The server must not miss one that the user has yet to type. */
+/**
+ * Returns the form for a dry run, with a placeholder for each reason. Reasons do not change the preview, and the server
+ * must not reject the dry run for lack of a reason that the user has yet to type.
+ */
 function withoutReasons(form: Form): Form {
   return { ...form, reason: "preview", ...form[OVERRIDE_FREEZE] && { [OVERRIDE_FREEZE]: "preview" } };
 }
@@ -210,7 +216,7 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
   // A failed preview does not block the action, because a rollback may be needed exactly then.
   const isBlocked = isSending || isOutdated || (hasDryRun && !shown.isUrgent && !dryRun.data && !dryRun.error) ||
     (preview.review !== undefined && reviewed !== shown);
-  // A request that has been sent cannot be canceled.
+  // A request that has been sent cannot be canceled, so Escape must not close the dialog meanwhile.
   useLayoutEffect(() => {
     const keepOpen = (event: KeyboardEvent): void =>
       void (isSending && event.key === "Escape" && event.preventDefault());

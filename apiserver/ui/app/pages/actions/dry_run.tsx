@@ -16,9 +16,11 @@ interface DryRun {
   rollouts: PlannedRollout[];
 }
 
-/** The answer also depends on objects that the page does not watch, such as Clusters. */
+/**
+ * How often the dry run is repeated. Its result also depends on objects that the page does not watch, such as Clusters.
+ */
 const REFRESH_MS = 10_000;
-/** Longer than the server's own limit. */
+/** The timeout of a dry run. It is longer than the server's own time limit for a preview. */
 const LIMIT_MS = 15_000;
 const MAX_OPEN_DIFFS = 3;
 
@@ -78,7 +80,10 @@ function toSentence(text: string): string {
   return text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
 }
 
-/** @param isSet whether the rollouts belong to the Releases of a set, which are then named */
+/**
+ * Shows the diff of each rollout that a dry run predicts.
+ * @param isSet whether the action is on a ReleaseSet. Each diff then has a heading that names its Releases.
+ */
 export function DryRunDiffs(
   { value, namespace, isSet }: { value: Loaded<DryRun>; namespace: string; isSet: boolean },
 ): JSX.Element {

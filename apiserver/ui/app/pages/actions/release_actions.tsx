@@ -48,7 +48,7 @@ export function releaseActions(release: Release): Action[] {
     .map((action) => forRelease(action, release));
 }
 
-/** Returns an action for each Render that the Release can be rolled back to, by its name. */
+/** Returns a rollback action for each Render that the Release can return to, keyed by the Render's name. */
 export function historyActions(release: Release): Map<string, Action> {
   const { metadata, spec, status } = release;
   if (metadata.deletionTimestamp || spec.observeOnly) return new Map();

@@ -65,12 +65,12 @@ export function SignalBadge(
   );
 }
 
-/** Returns why the status of Clusters and sources is stale, which is when the controller manager has stopped. */
+/** Returns why the status of Clusters and sources is stale if the controller manager has stopped, or else undefined. */
 export function useStopped(namespace: string): string | undefined {
   return useStale(namespace).Applied;
 }
 
-/** Shows the condition of a Cluster or a source, unless it describes an earlier spec or Convoy has stopped. */
+/** Shows the condition of a Cluster or a source, or "Stale" if it describes an earlier spec or Convoy has stopped. */
 export function ResultBadge(
   { object, type, stopped }: { object: WithConditions; type: string; stopped: string | undefined },
 ): JSX.Element {
@@ -99,7 +99,7 @@ interface ConditionsProps {
   stale?: StaleCauses;
   /** Replaces the messages of these types. */
   messages?: Record<string, JSX.Element>;
-  /** The object, if it is a Release. The versions in its messages then have their links. */
+  /** The object, if it is a Release. The versions in its messages are then shown as links. */
   release?: Release;
 }
 

@@ -80,7 +80,10 @@ export function HiddenValues(): JSX.Element {
   return <Banner tone="unknown">Values are hidden where they may come from a Secret or an encrypted file.</Banner>;
 }
 
-/** @param isPage whether the diff is the page's subject, so that the URL keeps its view */
+/**
+ * Shows a diff with its warnings and notes.
+ * @param isPage whether the diff is the page's main content. The viewer's filters and layout are then kept in the URL.
+ */
 export function DiffView({ diff, isPage = false }: { diff: Diff; isPage?: boolean }): JSX.Element {
   const { objects, valuesHidden, remarks, caveat } = diff;
   const choices = useDiffChoices(isPage);

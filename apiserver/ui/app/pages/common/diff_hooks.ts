@@ -7,11 +7,15 @@ const CHOICES = ["search", "change", "layout", "open", "toggled", "full"] as con
 /** Below this width in pixels, two columns wrap most lines. */
 const MIN_SPLIT_WIDTH = 720;
 
-/** An empty string is the default. */
+/** The user's settings of the diff viewer. An empty string selects a setting's default. */
 export type Choices = Record<typeof CHOICES[number], string>;
 export type DiffChoices = [Choices, (changes: Partial<Choices>) => void];
 
-/** @param isInUrl false in a dialog, where a filter that outlives it would hide changes from the next review */
+/**
+ * Returns the settings of the diff viewer, and a function that changes them.
+ * @param isInUrl whether to keep them in the URL. Pass false in a dialog, because a filter that outlived the dialog
+ * would hide changes from the next review.
+ */
 export function useDiffChoices(isInUrl: boolean): DiffChoices {
   const { searchParams } = useLocation();
   const [local, setLocal] = useState<Partial<Choices>>({});
@@ -24,14 +28,15 @@ export function useDiffChoices(isInUrl: boolean): DiffChoices {
   return [Object.fromEntries(entries), choose];
 }
 
-/** Returns whether the element that gets the ref has room for two columns. */
+/** Returns a ref, and whether its element is wide enough for two columns. */
 export function useIsWide(): [RefObject<HTMLDivElement | null>, boolean] {
   const ref = useRef<HTMLDivElement>(null);
   const [isWide, setWide] = useState(innerWidth >= MIN_SPLIT_WIDTH);
   useLayoutEffect(() => {
     const element = ref.current!;
     const update = (): void => setWide(element.clientWidth >= MIN_SPLIT_WIDTH);
-    // The layout changes the element's height, which an observer must not do while it is notified.
+    // Wait for the next frame: switching the layout changes the element's height, which a ResizeObserver callback must
+    // not do.
     const observer = new ResizeObserver(() => requestAnimationFrame(update));
     observer.observe(element);
     update();
@@ -40,7 +45,9 @@ export function useIsWide(): [RefObject<HTMLDivElement | null>, boolean] {
   return [ref, isWide];
 }
 
-/** Returns whether to render the content of the element that gets the ref: at once, or once it is nearly in sight. */
+/**
+ * Returns a ref, and whether to render its element's content: at once if `isEager`, or else once it is nearly visible.
+ */
 export function useIsReached<T extends Element>(isEager: boolean): [RefObject<T | null>, boolean] {
   const ref = useRef<T>(null);
   const [wasSeen, setSeen] = useState(isEager);

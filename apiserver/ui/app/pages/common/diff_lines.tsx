@@ -5,7 +5,7 @@ import { type DiffChoices, toChunks, useIsReached } from "./diff_hooks.ts";
 import { filterRows, type Hunk, type Line, listRows, type Row, splitWords } from "./diff_rows.ts";
 import { formatCount } from "./format.ts";
 
-/** In pixels, as in diff.css. */
+/** The height of a line in pixels. It must match diff.css. */
 export const LINE_HEIGHT = 20;
 export const ROWS_PER_CHUNK = 100;
 const CLASSES: Partial<Record<string, string>> = { "+": "added", "-": "removed" };
@@ -22,11 +22,11 @@ interface DiffLinesProps {
 }
 
 export function DiffLines({ hunks, isSplit, sides, isEager, words = [] }: DiffLinesProps): JSX.Element {
-  // The lines of a field's value have no place in a file.
+  // The diff of a field's value is not part of a file, so it has no line numbers.
   const hasNumbers = hunks[0]?.field === undefined;
   const columns = (isSplit ? ["number", "", "number", ""] : ["number", "number", ""])
     .filter((name) => hasNumbers || !name);
-  // The same elements let Preact skip the rows when only the list around them changes.
+  // Reusing the elements lets Preact skip the rows when only the list around them changes.
   const bodies = useMemo(() => {
     const all = listRows(hunks, isSplit);
     const shown = words.length > 0 && all.length > ROWS_PER_CHUNK ? filterRows(all, words) : all;

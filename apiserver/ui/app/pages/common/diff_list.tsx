@@ -7,7 +7,7 @@ import { DiffLines, LayoutSwitch, LINE_HEIGHT, ROWS_PER_CHUNK } from "./diff_lin
 import { countLines, type Hunk } from "./diff_rows.ts";
 import { formatCount } from "./format.ts";
 
-/** In the order of the list. What fails or can destroy data comes first. */
+/** The label and color of each type of change, in display order. Changes that fail or can destroy data come first. */
 const CHANGES = {
   Rejected: ["rejected", "bad"],
   Deleted: ["deleted", "bad"],
@@ -28,10 +28,10 @@ export interface DiffItem {
   hunks: readonly Hunk[];
   /** Where the object is, such as `web on prod`. */
   scope?: string | undefined;
-  /** The number of objects that it stands for, if several clusters have the same change. */
+  /** The number of objects that this item stands for, if several clusters have the same change. */
   count?: number;
   messages?: string[];
-  /** What the search also finds, such as the clusters that `scope` only counts. */
+  /** Extra text that the search matches, such as the names of clusters for which `scope` gives only a count. */
   keywords?: string;
   /** Appears above the lines. */
   details?: ComponentChildren;
@@ -45,7 +45,7 @@ interface DiffListProps {
   sides?: readonly [string, string];
 }
 
-/** A longer list starts collapsed, so that it gives an overview. */
+/** With more objects than this, the list starts collapsed, so that it gives an overview. */
 const MAX_OPEN = 20;
 const ITEMS_PER_CHUNK = 25;
 const HEADER_HEIGHT = 37;
@@ -74,7 +74,8 @@ export function DiffList({ items, choices, sides }: DiffListProps): JSX.Element 
   const scope = scopes.size === 1 ? items[0]!.scope : undefined;
   const isLong = items.length > MAX_OPEN || countLines(items.flatMap(({ hunks }) => hunks)) > ROWS_PER_CHUNK;
   const total = formatCount(countObjects(items), "object");
-  // A toggle is relative to the default, which depends on the number of matches.
+  // `toggled` lists the objects that differ from the default of open or collapsed. That default depends on the number
+  // of matches, so a new filter resets the list.
   const filter = (changes: { search?: string; change?: string }): void => choose({ ...changes, toggled: "" });
 
   function showItem(item: typeof shown[number], position: number): JSX.Element {
@@ -165,7 +166,7 @@ export function DiffList({ items, choices, sides }: DiffListProps): JSX.Element 
   );
 }
 
-/** Reserves the room for some objects until they are in sight. */
+/** Renders a group of objects once it is nearly visible. Until then, an empty element reserves its height. */
 function Chunk(
   { isEager, height, children }: { isEager: boolean; height: number; children(): ComponentChildren },
 ): JSX.Element {
@@ -208,7 +209,7 @@ function ObjectDiff({ item, hasScope, isOpen, onToggle, children }: ObjectDiffPr
   );
 }
 
-/** An object that is new or gone would leave one column empty. */
+/** Whether the diff has content for both columns. An added or removed object would leave one column empty. */
 function hasBothSides(hunks: readonly Hunk[]): boolean {
   const differs = (sign: string): boolean => hunks.some(({ lines }) => lines.some((line) => line[0] !== sign));
   return hunks[0]?.field !== undefined || (differs("+") && differs("-"));
@@ -220,7 +221,7 @@ function matches(words: readonly string[], { title, scope, keywords, messages = 
   return words.every((word) => text.includes(word));
 }
 
-/** A short name for the URL, which stays the same when other objects come and go. */
+/** Returns a short ID of the item for the URL. It stays the same when other objects come and go. */
 function getId({ title, scope, change }: DiffItem): string {
   let hash = 0;
   for (const character of `${title} ${scope} ${change}`) hash = Math.imul(hash, 131) + character.codePointAt(0)! >>> 0;

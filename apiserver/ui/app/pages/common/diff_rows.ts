@@ -2,9 +2,9 @@
 import { diffWordsWithSpace } from "diff";
 
 export interface Hunk {
-  /** Each starts with a space, `-` or `+`. */
+  /** The lines of the hunk. Each starts with a space, `-` or `+`. */
   lines: string[];
-  /** The numbers of the first lines. */
+  /** The line numbers at which the hunk starts on the old and the new side. */
   oldStart: number;
   newStart: number;
   /** The field whose value starts with this hunk. */
@@ -23,7 +23,7 @@ export interface Line {
 /** A unified row has one line. A side-by-side row has two, of which one can be missing. */
 export type Row = { field: string } | { folded: number } | { isUnmatched: true } | { lines: (Line | undefined)[] };
 
-/** Comparing words takes quadratic time. */
+/** The longest line that is compared word by word, which takes quadratic time. */
 const MAX_COMPARED_LENGTH = 1_000;
 const MAX_WORD_EDITS = 60;
 
@@ -52,7 +52,7 @@ export function listRows(hunks: readonly Hunk[], isSplit: boolean): Row[] {
       else for (const line of [...removed, ...added]) rows.push({ lines: [line] });
       if (height > 0) continue;
       const text = hunk.lines[i++]!;
-      // The remark that a file ends without a newline.
+      // Skip the marker "\ No newline at end of file".
       if (text[0] === "\\") continue;
       const line = { sign: " ", text: text.slice(1), oldNumber: oldNumber++, newNumber: newNumber++ };
       rows.push({ lines: isSplit ? [line, line] : [line] });

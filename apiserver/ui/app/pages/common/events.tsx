@@ -45,7 +45,7 @@ const listColumns = (release: Release | undefined): Column<Event>[] => [
   { title: "Count", sortBy: (e) => e.count ?? 1, width: "5rem", isSecondary: true, cell: (e) => e.count ?? 1 },
 ];
 
-/** @param release the object, if it is a Release */
+/** Shows the Events of an object. Pass the object as `release` if it is a Release. */
 export function Events(
   { kind, namespace, name, release }: ObjectKey & { kind: string; release?: Release },
 ): JSX.Element {

@@ -22,7 +22,10 @@ export function parseVersionCommit(revision: string, isGit = false): string | un
   return isGit || algorithm !== "sha256" ? hash : undefined;
 }
 
-/** Returns the short commit, or the version of a chart, an artifact or an image. A tag such as `latest` needs its digest. */
+/**
+ * Returns the short commit, or the version of a chart, an artifact or an image. A tag that is not a version number,
+ * such as `latest`, is followed by its short digest.
+ */
 export function formatVersion(revision: string): string {
   const commit = parseVersionCommit(revision);
   if (commit) return commit.slice(0, 7);
@@ -43,7 +46,7 @@ const REASONS: Partial<Record<string, string>> = {
   NotGranted: "Access not granted",
 };
 
-/** Users search for these reasons of Kubernetes in exactly this spelling. */
+/** Matches the Kubernetes reasons that are shown unchanged, because users search for exactly this spelling. */
 const KUBERNETES_REASON = /BackOff$|^(OOMKilled|ErrImage|CreateContainer)/;
 
 /** Returns "Waiting for approval" for `WaitingForApproval`. */
@@ -54,7 +57,7 @@ export function formatReason(reason: string): string {
     .map((word, index) => index > 0 && /^[A-Z][a-z]+$/.test(word) ? word.toLowerCase() : word).join(" ");
 }
 
-/** An RFC 3339 time. The group makes `split` keep it. */
+/** Matches an RFC 3339 time. The capture group makes `split` keep the time in its result. */
 export const TIMESTAMP = /\b(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d))/g;
 
 /** Returns a time such as "Jan 8, 3:04 PM UTC" in the browser's zone. Unlike "in 3h", it fits after "until" or "at". */
@@ -71,7 +74,7 @@ export function formatLocalTime(at: string): string {
   });
 }
 
-/** Puts a message in plain words, and gives its commits the name that they have everywhere else. */
+/** Rewords a message for the UI, and shortens its commits to seven characters, as elsewhere in the UI. */
 export function shortenHashes(text: string, keepsDigests = false): string {
   const short = splitAtReferences(text).map((part, index) =>
     index % 2 === 1 && parseVersionCommit(part)?.slice(0, 7) || part

@@ -1,4 +1,4 @@
-/** The filters by state, cluster and label, with the options that a list's items have. @module */
+/** Shows the drop-downs that filter a list by state, cluster and label. Their options come from its items. @module */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { GROUP } from "../../api/resources.ts";
@@ -6,14 +6,14 @@ import { Filter } from "../../components/mod.ts";
 import type { Labels } from "../../matcher.ts";
 import { formatCluster } from "./format.ts";
 
-/** Other labels are found with the search box. */
+/** The most labels that the drop-down offers. The search box finds the others. */
 const MAX_LABELS = 300;
 
 interface ListFiltersProps<T> {
-  /** The options are collected again only when this is another array. */
+  /** The list's items. The options are recomputed only when the array's identity changes. */
   items: readonly T[];
   describe(item: T): { states?: readonly string[]; clusters: readonly string[]; labels: Labels };
-  /** False on a page that has its own control for the state. */
+  /** Whether to show the filter by state. Pass false on a page that has its own control for that. */
   hasStates?: boolean;
 }
 

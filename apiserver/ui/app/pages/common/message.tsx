@@ -2,7 +2,10 @@
 import type { JSX } from "preact";
 import { formatLocalTime, shortenHashes, TIMESTAMP } from "./format.ts";
 
-/** @param keepsDigests shows the digests of images and charts in full, because fixing a failure may need them */
+/**
+ * Shows a message with local times and short hashes.
+ * @param keepsDigests shows the digests of images and charts in full, because fixing a failure may need them
+ */
 export function Message(
   { text = "", keepsDigests }: { text: string | undefined; keepsDigests?: boolean },
 ): JSX.Element {

@@ -3,8 +3,9 @@
 const PIN_QUEUED = "choose Pin queued, and then Unpin";
 
 /**
- * A stored message has no typed parts, so these are fixed phrases with the same meaning. A field path stays if the user
- * has to edit that field, and a command stays if the UI has no button for it.
+ * Pairs of a phrase in a controller's message and its replacement in the UI, which has the same meaning. Patterns are
+ * needed because messages are stored as plain text. A field path stays if the user has to edit that field, and a
+ * command stays if the UI has no button for it.
  */
 const PHRASES: [RegExp, string][] = [
   [/: spec\.suspend is true| by spec\.suspend; convoy unpause \S+( -n \S+)? ends that| by convoy suspend/g, ""],
@@ -52,7 +53,10 @@ const PHRASES: [RegExp, string][] = [
   [/window in spec\.strategy\.\S*windows/g, "deployment window"],
 ];
 
-/** The group makes `split` keep the revision or the name of the Render. A command needs that name as it is. */
+/**
+ * Matches a revision or a Render's name. The capture group makes `split` keep it. A Render's name after `--revision` is
+ * not matched, because the command needs it unchanged.
+ */
 const REFERENCE = /((?:\b[\w./+-]{1,255}@)?\bsha\d+:[0-9a-f]+|(?<!--revision )\bsha256-[0-9a-f]+)/;
 
 /** Rewords a message and splits it. The parts with an odd index are revisions or names of Renders. */

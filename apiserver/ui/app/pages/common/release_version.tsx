@@ -23,7 +23,7 @@ export function ValuesVersion({ release, revision }: { release: Release; revisio
   return <Version revision={revision} namespace={namespace} repository={repository} />;
 }
 
-/** Like `Message`, but the Release's own versions have their names and links. */
+/** Shows a message like `Message`, but turns the Release's own revisions and Renders into links to their versions. */
 export function ReleaseMessage(
   { release, text = "", keepsDigests = false }: {
     release: Release | undefined;

@@ -1,4 +1,4 @@
-/** Names the Renders of a Release where no link is possible. @module */
+/** Describes the Renders of a Release in plain text, for places that cannot contain a link. @module */
 import { activeRender } from "../../../../../shared/api/browser/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { findVersion, type RenderKey } from "../../../../../shared/api/state/mod.ts";
@@ -8,7 +8,10 @@ export function formatReleaseVersion({ spec }: Release, revision: string): strin
   return formatVersion(parseVersionCommit(revision, spec.source.git !== undefined) ?? revision);
 }
 
-/** Names a Render where no link is possible. With `asOption`, it adds what tells it apart from the others. */
+/**
+ * Returns a Render's version and commit subject as plain text. With `asOption`, it adds the time and "(current)" or
+ * "(pending)", which tell the options of a list apart.
+ */
 export function describeRender(release: Release, render: RenderKey, asOption = false): string {
   const { status } = release;
   const { revision, commit } = findVersion(release, render);

@@ -56,7 +56,7 @@ const STYLES: Record<SectionType, [Tone, IconName]> = {
   Limitation: ["warn", "unknown"],
 };
 
-/** A reviewer must not miss these, so they come first and are never shortened. */
+/** The sections that a reviewer must not miss. They come first and are never shortened. */
 const URGENT: SectionType[] = ["Reject", "Uninstall", "Delete", "Recreate"];
 const MAX_IMAGES = 100;
 
@@ -64,7 +64,7 @@ interface ReportProps {
   report: PlanReport;
   /** Where its commits are. */
   origin: Pick<VersionProps, "namespace" | "repository">;
-  /** Whether the report is the page's subject, so that the URL keeps its view. */
+  /** Whether the report is the page's main content. The diff viewer's filters and layout are then kept in the URL. */
   isPage?: boolean;
 }
 
@@ -82,7 +82,7 @@ export function Report({ report, origin, isPage = false }: ReportProps): JSX.Ele
     heading.current!.focus();
     heading.current!.scrollIntoView();
   }
-  // A link to a search or a filter is a link to the objects.
+  // If the URL has a search or a filter, scroll to the objects to which it applies.
   useLayoutEffect(() => void ((search || change) && heading.current?.scrollIntoView()), []);
   return (
     <>
@@ -118,7 +118,10 @@ export function Report({ report, origin, isPage = false }: ReportProps): JSX.Ele
   );
 }
 
-/** Names every object that is rejected or destroyed, and every image, even where the short summary only counts them. */
+/**
+ * Returns the summary of a report. Even the short form names every image and every rejected or destroyed object, which
+ * `summarizePlan` may only count.
+ */
 function summarize(report: PlanReport, isFull: boolean): PlanSummary & { isShortened: boolean } {
   const complete = summarizePlan(report, { isFull: true });
   const find = (type: SectionType): SummarySection[] => complete.sections.filter((section) => section.type === type);

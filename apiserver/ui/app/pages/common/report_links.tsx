@@ -8,7 +8,10 @@ import { formatObject } from "./format.ts";
 
 const LINKED = [RELEASES, RELEASE_SETS, CLUSTERS, GIT_REPOSITORIES];
 
-/** Links to the Releases or other objects of an entry or a diff. A Release that the change creates has no page yet. */
+/**
+ * Links to the Releases or other objects that a summary entry or a diff concerns. A Release that the change creates
+ * gets no link, because it has no page yet.
+ */
 export function SubjectLinks({ subjects, releases }: Pick<SummaryEntry, "subjects" | "releases">): JSX.Element {
   const added = new Set(releases.filter(({ action }) => action === "Install").map(formatObject));
   function showSubject(subject: SummaryEntry["subjects"][number], key: number): JSX.Element {

@@ -49,7 +49,9 @@ export function readReportObjects(report: PlanReport, withLabels: boolean): Repo
   };
 }
 
-/** A truncated text can end inside a hunk, which the parser rejects. */
+/**
+ * Parses a diff that may be truncated. If it ends inside a hunk, which the parser rejects, its last object is dropped.
+ */
 function parseCompleteObjects({ text }: SelectedText): Diff | undefined {
   for (const end of [text.length, text.lastIndexOf("\n--- ") + 1]) {
     try {

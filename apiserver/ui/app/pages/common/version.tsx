@@ -1,4 +1,4 @@
-/** Names a version in the same way on every page, and links to its commit here and on the Git host. @module */
+/** Shows a version in the same way on every page, with links to its commit in this UI and on the Git host. @module */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { GitRepository, Release } from "../../../../../shared/api/mod.ts";
@@ -14,7 +14,7 @@ import type { ObjectKey } from "./layout.tsx";
 export interface VersionProps {
   /** A source's revision, such as `main@sha1:…` or `1.2.0@sha256:…`, or the hash of a commit. */
   revision: string | undefined;
-  /** The namespace of the application, in which the commit's page looks first. */
+  /** The namespace of the application. The commit's page searches this namespace first. */
   namespace: string | undefined;
   /** The GitRepository of the commit. Without it, there is no link to the Git host. */
   repository?: ObjectKey | undefined;
@@ -82,7 +82,7 @@ export function useCommitUrl(repository: ObjectKey | undefined, commit: string |
 type RepositorySpec = GitRepository["spec"] | undefined;
 
 const CACHE_MS = 60_000;
-/** All versions of a repository share one request. */
+/** Caches the request for each GitRepository, so that all of its versions share one request. */
 const repositories = new Map<string, Promise<RepositorySpec>>();
 session.subscribe(() => repositories.clear());
 

@@ -26,7 +26,7 @@ export function selectProblemClass({ node }: Card): string {
   return severity > 2 ? "problem tone-bad" : severity > 1 ? "problem tone-warn" : "";
 }
 
-/** Scrolling renders only the cards that come into view. */
+/** Shows a card. It is memoized, so that scrolling renders only the cards that come into view. */
 export function GraphCard(props: CardProps): JSX.Element {
   return useMemo(() => <CardContent {...props} />, Object.values(props));
 }

@@ -1,4 +1,4 @@
-/** Folds the healthy objects of a tree into groups, and places its cards from left to right. @module */
+/** Lays out the graph of a Release's objects as cards from left to right, and groups the healthy objects. @module */
 // @ts-types="@types/d3-hierarchy"
 import { hierarchy, type HierarchyRectangularNode, partition } from "d3-hierarchy";
 import type { Release } from "../../../../../shared/api/mod.ts";
@@ -13,7 +13,7 @@ export interface Card {
   id: string;
   kind: string;
   name: string;
-  /** Unset for a group and for the Release. */
+  /** The card's object. Unset for a group and for the Release. */
   node?: TreeNode;
   /** The objects of a group. */
   members?: TreeNode[];
@@ -21,12 +21,12 @@ export interface Card {
   hasNotes?: boolean;
   restarts?: number;
   cause?: string;
-  /** Unset for a card that cannot be folded. */
+  /** Whether the card's children are shown. Unset for a card that cannot be folded. */
   isExpanded?: boolean | undefined;
   children: Card[];
 }
 
-/** `x0` is the top of the card, and `y0` is its left edge, because d3 lays out from top to bottom. */
+/** A card with its position. `x0` is its top and `y0` its left edge, because d3 lays out from top to bottom. */
 export type PlacedCard = HierarchyRectangularNode<Card>;
 
 export interface Graph {
@@ -43,14 +43,20 @@ const ROW_GAP = 10;
 const BASE_HEIGHT = 36;
 const LINE_HEIGHT = 17;
 const NOTES_HEIGHT = 24;
-/** Each matches as much text as fits on one line, which the browser ends at a hyphen or a space. */
+/** Each of these patterns matches the text that fits on one line. The browser breaks lines at a hyphen or a space. */
 const NAME_LINE = /.{1,29}(?:$|(?<=-))|.{29}/gs;
 const CAUSE_LINE = /.{1,34}(?:$|\s)|.{34}/gs;
 
-/** More healthy siblings of one kind become a group. A small application still shows its workloads and Pods. */
+/**
+ * The most healthy siblings of one kind that get their own cards. More become a group. The limits are high enough that
+ * a small application still shows its workloads and Pods.
+ */
 const MAX_UNGROUPED = { workloads: 8, pods: 4, others: 2 };
 
-/** @param revealed the IDs of objects whose groups start unfolded */
+/**
+ * Turns the filtered tree into cards, and positions them.
+ * @param revealed the IDs of objects whose groups start unfolded
+ */
 export function buildGraph(
   release: Release,
   { roots, matches, isSearch }: FilteredTree,
@@ -100,7 +106,10 @@ export function buildGraph(
   return placeCards({ id: "*", kind: "Release", name: release.metadata.name, children: toCards(roots, "") });
 }
 
-/** Returns a name that healthy objects share if one badge is true of them all, and undefined for any other object. */
+/**
+ * Returns the key by which a healthy object is grouped, or undefined for any other object. Objects with the same key
+ * have the same kind and status, so that one badge describes the whole group.
+ */
 function findGroup({ key, severity, application, entry, hook, live }: TreeNode): string | undefined {
   const state = application
     ? getHeadword(application)
@@ -125,15 +134,15 @@ export function countLines({ name, cause = "" }: Card): { name: number; cause: n
   return { name: count(name, NAME_LINE, 5), cause: count(cause, CAUSE_LINE, 3) };
 }
 
-/** The height follows from the text, so that cards outside the viewport need not be rendered. */
+/** Computes a card's height from its text, so that cards outside the viewport need not be rendered to be measured. */
 export function measureCard(card: Card): number {
   const { name, cause } = countLines(card);
   return BASE_HEIGHT + (name + cause) * LINE_HEIGHT + (card.hasNotes ? NOTES_HEIGHT : 0);
 }
 
 /**
- * Gives each card a band that is high enough for its children, and puts it at the top of that band. The worst problem
- * is then a straight line from the Release, and a card stays in place when it unfolds.
+ * Positions the cards. Each gets a horizontal band that is high enough for its children, and sits at the top of it. The
+ * path from the Release to the worst problem is then a straight line, and a card stays in place when it unfolds.
  */
 function placeCards(release: Card): Graph {
   const root = hierarchy(release).eachAfter((card) => {

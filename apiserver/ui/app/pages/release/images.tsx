@@ -5,7 +5,7 @@ import { abbreviateRevision, formatCount } from "../common/format.ts";
 
 const MAX_UNFOLDED = 4;
 
-/** During a rollout, the items that change come first, each next to the one that it replaces. */
+/** Lists a version's images or chart. During a rollout, those that change come first, in the form `old → new`. */
 export function VersionItems({ change: { running, rollout } }: { change: VersionChange }): JSX.Element {
   const isCount = (item: string): boolean => item.startsWith("+");
   const next = rollout?.items ?? running;
@@ -28,7 +28,10 @@ function removeTag(image: string): string {
   return image.replace(/[:@][^/]*$/, "");
 }
 
-/** @param omitted the number of images that the status does not record */
+/**
+ * Shows one image on each line, and folds a long list.
+ * @param omitted the number of images that the status does not record
+ */
 export function ImageList({ lines, omitted = 0 }: { lines: string[]; omitted?: number }): JSX.Element {
   const renderLines = (some: string[]): JSX.Element => (
     <ul class="image-list">

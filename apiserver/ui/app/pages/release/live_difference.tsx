@@ -58,13 +58,13 @@ function toHunks({ fields = [] }: LiveDifference): Hunk[] {
   return fields.flatMap(({ path: field, from, to }) => {
     const [desired, live] = [format(from), format(to)];
     const [first, ...rest] = structuredPatch("", "", desired, live, "", "", PATCH_OPTIONS)?.hunks ?? [];
-    // Values that are masked can look equal.
+    // Masked values can look equal and produce no hunk. In that case, show both values in full.
     const whole = { oldStart: 1, newStart: 1, lines: [...prefix("-", desired), ...prefix("+", live)] };
     return [{ ...first ?? whole, field }, ...rest];
   });
 }
 
-/** Returns what there is to say if there are no fields to show. */
+/** Returns the sentence to show instead of a diff, or undefined if there are fields to show. */
 function explain({ change, fields = [], message }: LiveDifference): string | undefined {
   if (change === "Removed") return "The object is missing on the cluster.";
   if (change !== "Changed") return `Cannot compare the object: ${message}`;

@@ -27,7 +27,10 @@ import {
   selectionHref,
 } from "./tree_model.ts";
 
-/** Keeps the user's choices in the `unfold` parameter, as a list of IDs. A folded one starts with "-". */
+/**
+ * Returns which objects the user has folded or unfolded, and a setter. The `unfold` query parameter stores their IDs,
+ * with a leading "-" for a folded object.
+ */
 function useExpanded(): [Expanded, (id: string, isExpanded: boolean) => void] {
   const [query, setQuery] = useQuery("unfold");
   const expanded = useMemo(
@@ -66,7 +69,7 @@ export function ObjectExplorer(
   useLayoutEffect(() => {
     if (selected !== WORST_PROBLEM) return;
     const worst = findWorstProblem(tree);
-    // If no object has a problem, the conditions on the overview have the cause.
+    // If no object has a problem, go to the overview, whose conditions show the cause.
     navigate(worst ? selectionHref(worst.key) : withQuery({ tab: "", object: "" }), { replace: true });
   }, [selected]);
   if (tree.nodes.size === 0) {

@@ -10,7 +10,7 @@ import { selectionHref } from "./tree_model.ts";
 
 /** The space around the cards, as in graph.css. */
 const PADDING = 20;
-/** Cards this far outside the viewport are rendered too. It exceeds the height of any card. */
+/** Cards within this many pixels of the viewport are rendered too. The value exceeds the height of any card. */
 const OVERSCAN = 240;
 /** The distance of an edge from the top of its cards. */
 const EDGE_OFFSET = 26;
@@ -29,7 +29,7 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
   );
   const [activeId, setActiveId] = useState(selected);
   const find = (id: string | undefined) => cards.find(({ data }) => data.id === id);
-  // The first object has the worst problem.
+  // Default to the first card after the Release, which has the worst problem.
   const active = find(activeId) ?? cards[1]!;
 
   function scrollTo({ data, x0, y0 }: PlacedCard): void {
@@ -39,7 +39,10 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
     element.scrollTop = Math.min(Math.max(element.scrollTop, bottom), x0);
     element.scrollLeft = Math.min(Math.max(element.scrollLeft, right), y0);
   }
-  /** Centers a card between its parent and its children, which the details leave little room for. */
+  /**
+   * Scrolls a card to the center, so that its parent and children stay visible when the details panel narrows the
+   * graph.
+   */
   function showNeighbors(card: PlacedCard | undefined): void {
     if (!card) return;
     const element = ref.current!;
@@ -52,7 +55,8 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
     setActiveId(card.data.id);
   }
   const selectedCard = find(selected);
-  // The first live objects move the selected card, and the details take space from the graph.
+  // Scroll again when the live objects first arrive, which moves the selected card, and when the details panel narrows
+  // the graph.
   const hasLiveCards = context.live.data !== undefined;
   useLayoutEffect(() => {
     showNeighbors(selectedCard);
@@ -67,7 +71,7 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
     if (card.data.members) toggle(card);
     else if (card.data.node || selected) navigate(selectionHref(card.data.node?.key));
   }
-  // The children of a card that the user unfolds may be outside the viewport.
+  // When the user unfolds a card, scroll to its first child, which may be outside the viewport.
   const wasFolded = useRef<string | false>(false);
   useLayoutEffect(() => {
     if (wasFolded.current === active.data.id && active.children) [active.children[0]!, active].forEach(scrollTo);
@@ -139,7 +143,10 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
   );
 }
 
-/** Each edge continues the line to the sibling above it, so one that comes into view does not repaint the others. */
+/**
+ * Draws the visible edges. Each starts where the edge to the sibling above it branches off, so an edge that comes into
+ * view does not repaint the others.
+ */
 function Edges({ cards, top, bottom }: { cards: PlacedCard[]; top: number; bottom: number }): JSX.Element {
   const edges = cards.flatMap(({ x0, x1, children = [] }) =>
     x0 > bottom || x1 < top ? [] : children.flatMap((child, index) => {
@@ -148,7 +155,7 @@ function Edges({ cards, top, bottom }: { cards: PlacedCard[]; top: number; botto
       return <path key={child.data.id} class={selectProblemClass(child.data)} d={traceEdge(child, above)} />;
     })
   );
-  // Worse problems come first, and are drawn on top.
+  // Worse problems come first, so reverse the order to draw their edges on top.
   return <svg class="graph-edges" aria-hidden="true">{edges.reverse()}</svg>;
 }
 

@@ -1,4 +1,4 @@
-/** Shows the family of a kind as an icon, so that objects can be scanned without reading them. @module */
+/** Shows an icon for each family of kinds, so that users can scan a list of objects without reading it. @module */
 import type { JSX } from "preact";
 import { Icon, type IconName } from "../../components/mod.ts";
 

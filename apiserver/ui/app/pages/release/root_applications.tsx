@@ -1,4 +1,8 @@
-/** Shows the applications of a root that follows another tool. The root's own conditions do not cover them. @module */
+/**
+ * Shows the applications of a following root, which is a Release that converts an Argo CD or Flux repository. The
+ * root's own conditions do not reflect their state.
+ * @module
+ */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { OWNER_LABEL } from "../../../../../shared/api/browser/mod.ts";
@@ -20,7 +24,7 @@ export interface RootApplications extends Loaded<FleetRelease[]> {
   byName: ReadonlyMap<string, FleetRelease>;
 }
 
-/** Watches the applications, the most urgent first. It sends no request for any other Release. */
+/** Watches the applications of a following root, most urgent first. If `root` is not one, it sends no request. */
 export function useRootApplications(namespace: string, root: Release | undefined): RootApplications {
   const selector = root?.spec.render.convert && formatSelector(root);
   const list = useFleetReleases(namespace, useStale(namespace), selector ?? "", !selector);

@@ -19,7 +19,10 @@ export interface TreeNode {
   /** The latest run, if the object is a hook in several phases. */
   hook?: HookRecord;
   live?: LiveNode;
-  /** For a Release of a root that follows another tool. The root's own results only say that it is applied. */
+  /**
+   * The application's state, if this node is a Release of a following root. The root itself reports only that it has
+   * applied that Release.
+   */
   application?: FleetRelease;
   parent?: TreeNode;
   children: TreeNode[];
@@ -62,7 +65,10 @@ export function selectionHref(key: LiveKey | undefined, view = ""): string {
   return withQuery({ tab: "objects", object: key ? formatId(key) : "", view, pod: "", container: "", previous: "" });
 }
 
-/** @param applications for a root that follows another tool, its Releases by name */
+/**
+ * Builds the tree of a Release's objects from its inventory, its hooks and the live objects.
+ * @param applications the Releases of a following root, by name
+ */
 export function buildObjectTree(
   { entries, hooks }: Inventory,
   objects: LiveNode[],
@@ -114,7 +120,7 @@ export function isRelease({ group, kind }: LiveKey): boolean {
   return group === GROUP && kind === "Release";
 }
 
-/** Places an application's state on the scale of `rankProblem`. */
+/** Returns the severity of an application's state, on the same scale as `rankProblem`. */
 const rankApplication = (application: FleetRelease): number =>
   application.state === "Failing" ? 4 : isNotable(application) ? 2 : 0;
 
@@ -161,7 +167,7 @@ export interface FilteredTree {
 /** Whether the user has unfolded or folded a node, by its ID. */
 export type Expanded = ReadonlyMap<string, boolean>;
 
-/** A match keeps its owners and the objects below it. */
+/** Returns the nodes that pass the filter. The owners and descendants of a node that matches the search stay too. */
 export function filterTree({ roots }: Tree, filter: TreeFilter): FilteredTree {
   const words = filter.search.toLowerCase().split(/\s+/).filter(Boolean);
   const matches = new Map<TreeNode, TreeNode[]>();

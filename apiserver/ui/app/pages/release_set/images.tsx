@@ -4,7 +4,10 @@ import { MAX_STEP_VERSIONS, type VersionChange } from "../../../../../shared/api
 
 const SHOWN = 2;
 
-/** @param omitted the number of running items that the status does not record, if it is known */
+/**
+ * Lists the images and the chart that run, followed by those of a rollout.
+ * @param omitted the number of running items that the status does not record, if it is known
+ */
 export function Images({ running, rollout, omitted }: VersionChange & { omitted?: number | undefined }): JSX.Element {
   return (
     <>

@@ -35,8 +35,9 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
     const rollback = planRollback(set, step, now);
     if (typeof rollback === "string") return [];
     const named = rollBack(set, step, rollback, now);
-    // The server checks that there is something to undo only if the request names no revision. The dialog shows what a
-    // step returns to, so a change that has stopped in an earlier step does not keep its user from going there.
+    // The server checks that there is something to undo only if the request names no revision, so omit it. The
+    // exception is a change that has stopped in an earlier step. That must not block this step's rollback, because the
+    // dialog shows the user its target.
     const stopped = step === undefined ? undefined : findStoppedChange(set, step);
     const action = stopped && stopped.step !== step
       ? named
@@ -58,7 +59,7 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
   ];
 }
 
-/** Offers each revision of the step's history that it can be rolled back to. */
+/** Returns a rollback action for each revision in the step's history that the step can return to. */
 function listHistoryActions(set: ReleaseSet, step: number, now: number): SetAction[] {
   const revisions = (set.status?.history ?? []).filter((entry) => entry.step === step).map(({ revision }) => revision);
   return [...new Set(revisions)].flatMap((revision) => {

@@ -28,7 +28,7 @@ export function Pipeline({ set, actions, releases }: PipelineProps): JSX.Element
   const byCluster = useMemo(() => releases && Map.groupBy(releases, ({ cluster }) => cluster), [releases]);
   const steps = listShownSteps(set);
   const ref = useRef<HTMLOListElement>(null);
-  // The line opens on the step that the headline names. It never moves later, when the user may be about to click.
+  // Scroll to the step that the headline names, but only at first. Later, the user may be about to click.
   useLayoutEffect(() => {
     const line = ref.current!;
     const card = line.children[steps.indexOf(readSetHeadline(set).step!)] as HTMLElement | undefined;

@@ -27,9 +27,9 @@ export function findRepository(set: ReleaseSet, id: string): VersionProps["repos
 interface RevisionProps {
   set: ReleaseSet;
   id: string;
-  /** Also lists the images and the chart of the revision in this step. */
+  /** The step for which the revision's images and chart are listed. */
   step?: number;
-  /** Lists those that run in this step. */
+  /** If set, the images and the chart that run in this step are listed instead. */
   current?: StepStatus;
   /** Decides which commit names the revision. It defaults to the step of `current`. */
   place?: RevisionPlace;
@@ -41,7 +41,7 @@ export function Revision(
   const { namespace = "" } = set.metadata;
   const { subject, author } = summarizeRevision(set, id, place);
   const named = listNamingSources(set, id, place).filter(({ revision }) => revision);
-  // Several sources can be at one commit.
+  // Several sources can be at the same commit, which is shown only once.
   const sources = [...new Map(named.map((source) => [formatVersion(source.revision!), source]))];
   const details = [author && `by ${author}`, needsRevisionId(set, id) && `revision ${id}`].filter(Boolean).join(" · ");
   return (

@@ -61,7 +61,7 @@ export function ReleaseSetsPage(): JSX.Element {
     () => new Map(findApplications(releases.data ?? [], sets.data ?? []).map((one) => [one.set, one])),
     [sets.data, releases.data],
   );
-  // Within a state, what needs a user comes first.
+  // Among sets in the same state, those that wait for an approval come first.
   const rankOf = useCallback(
     (set: ReleaseSet): number =>
       OVERALL_STATES.indexOf(applications.get(set)!.state) * 2 + Number(!awaitsApproval(set)),
@@ -119,7 +119,7 @@ function awaitsApproval(set: ReleaseSet): boolean {
   return listAwaitingSteps(set).length > 0 || countBlockedDeletions(set) > 0;
 }
 
-/** Names each open approval, also if something more urgent decides the state. */
+/** Shows a set's state and each pending approval, even if something more urgent determines the state. */
 function Status(application: FleetApplication): JSX.Element {
   const set = application.set!;
   const steps = listAwaitingSteps(set);

@@ -1,4 +1,4 @@
-/** Warns that the counts of ReleaseSets rest on stale results. @module */
+/** Shows a banner if the counts of ReleaseSets are based on stale results, and so may be outdated. @module */
 import type { JSX } from "preact";
 import { formatStaleness } from "../../../../../shared/api/state/mod.ts";
 import { useStale } from "../../api/hooks.ts";

@@ -39,12 +39,12 @@ export function getStepTone({ state, reason }: StepStatus): Tone {
 
 interface StepCardProps extends StepProps {
   actions: SetAction[];
-  /** It needs to contain only the Clusters that have a freeze. */
+  /** The Clusters that have a freeze. Others may be omitted. */
   clusters: Cluster[];
   releases: ReleasesByCluster;
 }
 
-/** The card's children are the rows of the pipeline's grid, so that they line up across the steps. */
+/** Shows the card of one step. Its children are rows of the pipeline's grid, so that they line up across the steps. */
 export function StepCard({ set, step, actions, clusters, releases }: StepCardProps): JSX.Element {
   const tone = getStepTone(step);
   const { state, revision } = step;
@@ -87,7 +87,7 @@ function StepWait({ set, step, releases }: StepProps & { releases: ReleasesByClu
   const tone = getStepTone(step);
   const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
   const { state, nextRevision, failedRevision, ownClusters = step.clusters } = step;
-  // The counts of the status include the clusters that the step shares with earlier ones.
+  // The counts in the status include the clusters that the step shares with earlier steps, so subtract those.
   const total = Math.min(ownClusters || step.clusters, step.clusters);
   const updated = Math.max(0, total - Math.max(0, step.clusters - step.updated));
   const ready = Math.min(updated, countReady(set, step, releases));

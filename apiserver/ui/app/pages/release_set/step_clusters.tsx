@@ -26,7 +26,7 @@ export type ReleasesByCluster = ReadonlyMap<string, FleetRelease[]> | undefined;
 interface Member {
   cluster: string;
   releases: FleetRelease[];
-  /** That of the most urgent Release. */
+  /** The state of the cluster's most urgent Release. */
   state: string;
   tone: Tone;
   /** Lower is more urgent. */
@@ -34,7 +34,7 @@ interface Member {
   cause?: Finding | undefined;
 }
 
-/** With more clusters, a step shows counts, and names only the first that are not ready. */
+/** The most clusters that a step lists. With more, it shows counts and names only the first few that are not ready. */
 const MAX_LISTED = 5;
 const MAX_PROBLEMS = 3;
 const collator = new Intl.Collator("en", { numeric: true });
@@ -64,7 +64,10 @@ function listMembers(set: ReleaseSet, step: StepStatus, releases: ReleasesByClus
   });
 }
 
-/** The step names only the first of its outdated Releases. The others have an annotation with what they wait for. */
+/**
+ * Whether the Release still lacks the step's revision. The step's status names only the first few outdated Releases.
+ * The others are recognized by the annotation that names the revision that they wait for.
+ */
 function lacksVersion({ outdated, revision }: StepStatus, { metadata: { name, annotations } }: FleetRelease): boolean {
   if (!outdated) return false;
   return outdated.releases.includes(name) ||
@@ -122,7 +125,9 @@ function Cause({ release: { metadata }, cause }: { release: FleetRelease; cause:
   );
 }
 
-/** A set with items has several Releases on a cluster. */
+/**
+ * Returns the link to a cluster's Release, or to the list of its Releases if it has several, as in a set with items.
+ */
 function getMemberHref(cluster: string, releases: FleetRelease[]): string {
   const { namespace = "", name } = releases[0]!.metadata;
   return releases.length === 1 ? objectHref(RELEASES, namespace, name) : withQuery({ tab: "releases", cluster });

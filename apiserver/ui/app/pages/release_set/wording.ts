@@ -1,4 +1,4 @@
-/** Puts the messages and revisions of a ReleaseSet into the words of its page. @module */
+/** Formats a ReleaseSet's messages and revisions for its page, naming revisions by commit where possible. @module */
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
   getRevision,
@@ -9,7 +9,7 @@ import {
 import { formatMessage } from "../common/format.ts";
 import { renameRevisions } from "../common/phrases.ts";
 
-/** Whether the ID is needed, because no commit names the revision or another revision has the same one. */
+/** Whether a revision's ID must be shown, because it has no commit or shares its commit with another revision. */
 export function needsRevisionId(set: ReleaseSet, id: string): boolean {
   const { version } = summarizeRevision(set, id);
   return !version ||
