@@ -1,4 +1,8 @@
-/** Decides which addresses the base already names, and what a local plan may do with the others. @module */
+/**
+ * Decides whether a download may use the user's credentials. That depends on whether the base commit already names its
+ * address, because a change could name any server.
+ * @module
+ */
 import { SourceFailure } from "../../controllers/sources/common/mod.ts";
 import type { SourceObject } from "../../controllers/sources/plan/mod.ts";
 import { isPublicServer, type UrlCheck } from "../../controllers/sources/registry/mod.ts";
@@ -6,23 +10,25 @@ import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
 
 /** A place to download from. */
 export interface SourceAddress {
-  /** With the port, if it has one. */
+  /** The host name, followed by the port if the URL has one. */
   host: string;
   id: string;
-  /** The prefix of the IDs that count as the same address. */
+  /** Every address whose `id` starts with this prefix is trusted like this one. */
   scope: string;
 }
 
 /**
- * - `Base`: the base names the address. It gets the user's credentials.
+ * How far a local plan trusts an address.
+ * - `Base`: the base commit names the address. It gets the user's credentials.
  * - `Allowed`: the user has allowed its host. It gets the credentials, but its redirects are checked.
  * - `New`: it gets no credentials, and must be a public HTTPS server.
  */
 export type Trust = "Base" | "Allowed" | "New";
 
 /**
- * An HTTP chart repository is one address. So is the folder of an OCI repository, but not its whole host, where the
- * user's login can also read other teams' artifacts.
+ * Returns the address of a chart or an OCI artifact. A whole HTTP chart repository counts as one address. For OCI, only
+ * the folder that contains the repository does, because the user's login may also read other teams' artifacts on that
+ * host.
  * @param name the chart or repository below an `oci://` URL
  */
 export function toRegistryAddress(url: string, name = "", insecure = false): SourceAddress | undefined {
@@ -34,7 +40,10 @@ export function toRegistryAddress(url: string, name = "", insecure = false): Sou
   return exactly(parsed.host, `Index ${parsed.origin}${path.replace(/\/$/, "")}`);
 }
 
-/** HTTPS and SSH are the same address. Plain HTTP and another port are not. */
+/**
+ * Returns the address of a Git repository. Its HTTPS and SSH URLs count as the same address, but a URL with plain HTTP
+ * or another port does not.
+ */
 export function toGitAddress(url: string): SourceAddress | undefined {
   const parsed = URL.parse(url.includes("://") ? url : `ssh://${url.replace(":", "/")}`);
   const repository = normalizeGitUrl(url);
@@ -48,7 +57,10 @@ export function toFileAddress(url: string): SourceAddress | undefined {
   return parsed?.host ? inFolder(parsed.host, `File ${parsed.origin}${parsed.pathname}`) : undefined;
 }
 
-/** The URL of a converted OCIRegistry is only a host, so it names no address. */
+/**
+ * Returns the address of a GitRepository or HelmRegistry. A converted OCIRegistry has none, because its URL is only a
+ * host.
+ */
 export function toSourceAddress({ kind, spec }: SourceObject): SourceAddress | undefined {
   if (kind === "GitRepository") return toGitAddress(spec.url);
   return kind === "HelmRegistry" ? toRegistryAddress(spec.url, "", "insecure" in spec && spec.insecure) : undefined;
@@ -67,8 +79,8 @@ export class AddressPolicy {
   readonly #searches = new Map<string, Promise<void>>();
 
   /**
-   * @param allowedHosts each is a host with a port, or one without, which allows every port
-   * @param searchBase lists the addresses in the base's files that mention a host name
+   * @param allowedHosts the values of `--allow-host`, as `HOST:PORT` or `HOST`. The latter allows every port
+   * @param searchBase lists the addresses in those files of the base commit that mention a host name
    */
   constructor(
     private readonly allowedHosts: readonly string[],
@@ -79,7 +91,10 @@ export class AddressPolicy {
     for (const address of addresses) if (address) this.#scopes.add(address.scope);
   }
 
-  /** @param isFromBase whether the base is known to name it */
+  /**
+   * Returns how far to trust an address.
+   * @param isFromBase whether the caller already knows that the base commit names the address
+   */
   async decide(address: SourceAddress | undefined, isFromBase: boolean): Promise<Trust> {
     if (!address) return "New";
     if (isFromBase) this.addFromBase(address);
@@ -93,7 +108,10 @@ export class AddressPolicy {
     return isKnown() ? "Base" : this.#isAllowed(address.host) ? "Allowed" : "New";
   }
 
-  /** Checks each request of a download from an address that the base does not name. */
+  /**
+   * Refuses a URL unless it is on an allowed host or a public HTTPS server. It is called for each request of a download
+   * whose address the base commit does not name.
+   */
   readonly checkUrl: UrlCheck = async (url) => {
     const port = url.port || (url.protocol === "https:" ? "443" : "80");
     if (!this.#isAllowed(`${url.hostname}:${port}`) && !await isPublicServer(url)) throw refuseHost(url.host);

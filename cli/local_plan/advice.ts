@@ -17,12 +17,18 @@ const REWRITES: readonly [advice: RegExp, local: string][] = [
   [/\bthe deletion policy is Orphan/, "its application is removed without its objects"],
 ];
 
-/** What only concerns a takeover by Convoy, or is already in the note about an empty diff. */
+/**
+ * Matches the messages that a local plan omits: they only concern a takeover by Convoy, or they repeat the note about
+ * an empty diff.
+ */
 const IRRELEVANT = /^(It is not switched|the change has no effect with placeholders)/;
 
 const DECRYPTION = /(?<=encrypted by SOPS): reference a Secret .* decrypts it/;
 
-/** @param kind that of the application's object in Git */
+/**
+ * Rewrites or removes the advice in a message that only a user of a Convoy server could follow.
+ * @param kind the kind of the object that defines the application in Git, such as `Kustomization`
+ */
 export function toLocalAdvice(message: string, kind: string | undefined): string {
   return REWRITES.reduce((text, [advice, local]) => text.replace(advice, local), message)
     .replace(DECRYPTION, kind === "Kustomization" ? ": set spec.decryption in the Kustomization" : "");
@@ -32,7 +38,10 @@ export function isRelevant({ message = "" }: { message?: string | undefined }): 
   return !IRRELEVANT.test(message);
 }
 
-/** Whether a difference from the tool is about Convoy's own objects, commands or order, and so not about the diff. */
+/**
+ * Whether a note on how Convoy differs from Argo CD or Flux is about Convoy's own objects, commands or rollout order.
+ * Such a note says nothing about the diff.
+ */
 export function concernsConvoy(difference: string): boolean {
   return /\b([Cc]onvoy|Releases?|ReleaseSets?|Cluster|Grant|hub)\b|^spec\.dependsOn\[/.test(difference);
 }

@@ -13,7 +13,8 @@ const CHART = /(^|\/)(Chart|requirements)\.yaml$/;
 const KUSTOMIZATION = /(^|\/)(kustomization\.ya?ml|Kustomization)$/;
 
 /**
- * Only fields that name a source count. A URL in a comment or in values does not.
+ * Lists the source addresses in the base commit's charts, and in its other manifests that mention `hostname`. Only
+ * fields that name a source count. A URL in a comment or in values does not.
  * @param resolveAlias returns the URL for a chart dependency's repository
  */
 export async function listBaseAddresses(

@@ -9,7 +9,7 @@ import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../shared/render/artifact/mod.ts";
 
 const MAX_BYTES = 2 ** 29;
-/** An entry, or the temporary file of one. */
+/** Matches the file name of a cache entry, or of the temporary file from which an entry is created. */
 const ENTRY = /^[0-9a-f]{64}(\.[0-9a-f-]{36})?$/;
 
 /** Returns undefined if the user has no cache directory. */
@@ -19,13 +19,17 @@ export function findCacheFolder({ XDG_CACHE_HOME: xdg, HOME: home }: Environment
 }
 
 /**
- * An entry is found only by the digest that its server has just stated, and is verified when it is read. A cache that
- * cannot be read or written therefore costs a download, and never changes a result.
+ * A cache of downloaded archives on disk. An entry is looked up by the digest that its server has just reported, and is
+ * verified when it is read. If the cache cannot be read or written, that costs a download but never changes a result.
  */
 export class ChartCache {
   constructor(private readonly folder: string, private readonly clock: Clock, private readonly maxBytes = MAX_BYTES) {}
 
-  /** @param owner identifies the address and its access, so that no other server can name a private chart's digest */
+  /**
+   * Returns the part of the cache that belongs to one address.
+   * @param owner identifies the address and how far it is trusted. It is part of each key, so another server cannot get
+   * a private chart from the cache by reporting that chart's digest
+   */
   open(owner: string): ArchiveCache {
     return {
       load: async (digest, path, download) => {
@@ -64,7 +68,7 @@ export class ChartCache {
     return utimes(path, now, now);
   }
 
-  /** Deletes the least recently used entries that exceed the limit. */
+  /** Deletes the least recently used entries until the cache fits into `maxBytes`. */
   async #prune(): Promise<void> {
     const paths = (await readdir(this.folder)).filter((name) => ENTRY.test(name)).map((name) =>
       join(this.folder, name)

@@ -1,4 +1,7 @@
-/** What a local plan knows about the clusters: the capabilities of the flags, and the manifests of Git and `--with`. @module */
+/**
+ * Replaces the clusters in a local plan. Their capabilities come from flags, and their objects from Git and `--with`.
+ * @module
+ */
 import type { ClusterStandIn } from "../../controllers/plan/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
@@ -10,7 +13,10 @@ import type { Capabilities } from "../../shared/render/pipeline/mod.ts";
 import { type ConvertedRoot, NAMESPACE } from "./conversions.ts";
 import type { Applier } from "./entry_points/entry_point.ts";
 
-/** @param given the objects of `--with`. They also replace the encrypted ones in Git */
+/**
+ * Creates the stand-in that answers a render's questions about its cluster.
+ * @param given the objects of `--with`. They are used where Git lacks an object, or has it encrypted by SOPS
+ */
 export function createStandIn(
   roots: readonly ConvertedRoot[],
   given: readonly JsonObject[],
@@ -40,7 +46,10 @@ export function createStandIn(
   };
 }
 
-/** Lists the ConfigMaps and Secrets of the base. The planner itself follows those that the change edits. */
+/**
+ * Lists the ConfigMaps and Secrets that Flux applies at the base commit. If the change edits one, the planner itself
+ * takes that into account.
+ */
 function listAppliedData({ base }: ConvertedRoot): JsonObject[] {
   return [...base.following.report.all.values()]
     .flatMap(({ from }) => from instanceof FluxNode && from.content?.objects || [])

@@ -1,4 +1,8 @@
-/** Converts both sides of a root, once each. @module */
+/**
+ * Converts the objects of one Argo CD or Flux installation to Releases, once for the base commit and once for the
+ * working tree.
+ * @module
+ */
 import type { ConvertSettings } from "../../shared/api/mod.ts";
 import {
   type ConversionTools,
@@ -12,16 +16,19 @@ import type { Snapshots } from "./snapshots.ts";
 
 /** The namespace of all objects in the hub's snapshot. */
 export const NAMESPACE = "default";
-/** The GitRepository that stands for the clone. */
+/** The name of the GitRepository that stands for the clone. */
 export const REPOSITORY = "repository";
 
 export interface ConvertedRoot extends Record<PlanSide, ConvertedRepository> {
   name: string;
-  /** Those of the working tree, unless only the base has the root. */
+  /** The conversion settings of the working tree, or those of the base commit if the change removes the root. */
   settings: ConvertSettings;
 }
 
-/** A side that lacks the root has no applications. As on a server, the base is the previous conversion of the change. */
+/**
+ * Converts a root at the base commit and in the working tree. A side that lacks the root has no applications. As on a
+ * server, the conversion of the change gets the result for the base as its previous conversion.
+ */
 export async function convertRoot(
   root: LocalRoot,
   snapshots: Snapshots,

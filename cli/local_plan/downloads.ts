@@ -48,9 +48,9 @@ import { ChartCache, findCacheFolder } from "./chart_cache.ts";
 import type { UserCredentials } from "./user_credentials.ts";
 
 const MAX_CONCURRENT_DOWNLOADS = 8;
-/** Ends a chain of remote bases that a server generates. */
+/** Limits the downloads of one plan, because a server could generate an endless chain of Kustomize remote bases. */
 const MAX_DOWNLOADS = 5000;
-/** A download that makes progress gets more time. */
+/** The time limit of a download. It is extended while the download makes progress. */
 const TIMEOUT_MS = 120_000;
 
 interface DownloadContext {
@@ -70,7 +70,10 @@ export interface RegistryLocation {
 }
 
 interface Download {
-  /** Equal downloads run once, so both sides of a plan resolve a range or a branch to the same files. */
+  /**
+   * Identifies the download. Those with equal keys run once, so both sides of a plan resolve a version range or a
+   * branch to the same files.
+   */
   key: unknown[];
   title: string;
   type: "Chart" | "Git" | "File";
@@ -78,7 +81,10 @@ interface Download {
   trust: Trust;
 }
 
-/** Its methods throw a SourceFailure or the abort reason. `isFromBase` says that the base is known to name the address. */
+/**
+ * Downloads the charts, artifacts, repositories and files of one plan. Its methods throw a SourceFailure or the abort
+ * reason. Their parameter `isFromBase` says that the base commit is known to name the address.
+ */
 export class Downloads implements Disposable {
   readonly #results = new Map<string, Promise<unknown>>();
   readonly #semaphore = new Semaphore(MAX_CONCURRENT_DOWNLOADS);
@@ -143,7 +149,8 @@ export class Downloads implements Disposable {
         `${describeDependency(dependency)}: Helm has no such repository; ${hint}`,
       );
     }
-    // A resource is requested as a file first, and then as a repository, which has its own decision.
+    // A Kustomize resource is requested as a file first, and then as a Git repository. Each address is trusted
+    // separately.
     const git = type === "File"
       ? undefined
       : toGitAddress(type === "Git" ? repository : parseGitUrl(repository)?.url ?? "");
@@ -202,7 +209,7 @@ export class Downloads implements Disposable {
       };
     };
     return {
-      // It reads only the Secrets that a source references, and these sources reference none.
+      // No client is needed: it would only read the Secrets that a source references, and these sources reference none.
       client: undefined as unknown as KubeClient,
       artifacts,
       workDir: this.#workDir ??= mkdtempSync(join(tmpdir(), "convoy-downloads-")),
@@ -235,7 +242,10 @@ export class Downloads implements Disposable {
   }
 }
 
-/** The downloaders advise changes of a source's spec or Secret, which a local plan does not have. */
+/**
+ * Adds the download's title to a SourceFailure, and replaces its advice. The original advice is to change a source's
+ * spec or Secret, which a local plan does not have.
+ */
 function explain(error: unknown, { title, type, address, trust }: Download): unknown {
   if (!(error instanceof SourceFailure)) return error;
   const host = address?.host ?? "its host";
@@ -265,7 +275,7 @@ function explain(error: unknown, { title, type, address, trust }: Download): unk
   return new SourceFailure(error.reason, `${title}: ${message}`, { cause: error });
 }
 
-/** Omits a login and a query. */
+/** Formats a URL for a message, without its credentials and its query. */
 function formatUrl(url: string): string {
   return printable(url.replace(/(?<=:\/\/).*@/s, "").split("?")[0]!);
 }

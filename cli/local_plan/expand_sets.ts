@@ -18,7 +18,10 @@ import { admit, createCluster, listSources } from "./hub.ts";
 
 const SIDES = ["base", "merged"] as const;
 
-/** A set that the change cannot affect is left out, so that nothing is downloaded for it. `gaps` are the unknown ones. */
+/**
+ * Replaces the ReleaseSets of a root with their Releases. A set that the change cannot affect is left out, so that
+ * nothing is downloaded for it. `gaps` reports the sets whose Releases cannot be determined.
+ */
 export async function expandSets(
   root: ConvertedRoot,
   change: OpenChange,
@@ -38,7 +41,8 @@ export async function expandSets(
         listSourceNames(set).includes(metadata.name) &&
         !equalJson(find("base", kind, metadata.name), find("merged", kind, metadata.name))
       );
-    // The application of a pull request deploys its own commit.
+    // A set for pull requests does not read the clone's branch, because each application deploys its pull request's
+    // commit.
     const readsClone = listSourceNames(set).includes(REPOSITORY) && !toSet(set).spec.items?.pullRequests;
     if (!isEdited && !readsClone) continue;
     const [base, merged] = await Promise.all(

@@ -1,4 +1,4 @@
-/** What a server would hold after it has followed the base, as a snapshot in memory. @module */
+/** Builds an in-memory copy of the objects that a Convoy server would have after converting the base commit. @module */
 import type * as z from "zod";
 import { createOfflineTarget, toTargets } from "../../controllers/plan/mod.ts";
 import type { SourceObject } from "../../controllers/sources/plan/mod.ts";
@@ -49,7 +49,7 @@ export function createHub(roots: readonly ConvertedRoot[]): LocalHub {
       source: { git: { repository: REPOSITORY, path: "." } },
       allowEmpty: true,
     });
-    // The limits of a stored root do not apply.
+    // Set the settings after validation, because the limits for a root on a server do not apply here.
     (root as unknown as Release).spec.render.convert = settings;
     return [root, ...base.objects.map((object) => admit(withOwnerLabel(object, root)))];
   });
@@ -73,7 +73,8 @@ export function createHub(roots: readonly ConvertedRoot[]): LocalHub {
 
 export function createRepository(roots: readonly ConvertedRoot[]): OutputObject {
   const url = roots[0]?.settings.urls[0] ?? CLONE_URL;
-  // Argo CD accepts spellings that a GitRepository does not, and the clone's address is never contacted.
+  // Argo CD accepts URLs that a GitRepository rejects. A placeholder can replace those, because the URL is never
+  // contacted.
   const spec = { url: gitRepositorySpec.safeParse({ url }).success ? url : CLONE_URL };
   return { apiVersion: API_VERSION, kind: "GitRepository", metadata: { name: REPOSITORY, namespace: NAMESPACE }, spec };
 }
@@ -96,7 +97,7 @@ export function admit(manifest: OutputObject): Unstructured {
   const object = cloneJson(manifest);
   const { kind, metadata, spec } = object;
   const origin = isRelease(object) ? readOrigin(object) : undefined;
-  // They are private on a server, because its users may not read the cluster. Here the user has supplied them.
+  // A server hides these ConfigMaps, because its users may not read the cluster. Here the user has supplied them.
   delete origin?.privateConfigMaps;
   if (origin?.differences) origin.differences = origin.differences.filter((text) => !concernsConvoy(text));
   const uid = sha256(`${kind} ${metadata.name}`).slice(0, 32);

@@ -1,4 +1,4 @@
-/** Words the predictions for a reader who has neither a cluster nor a server. @module */
+/** Predicts the changes of a local plan, and rewords the results for a reader who has no cluster or server. @module */
 import {
   type Prediction,
   Predictor,
@@ -16,7 +16,7 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 const MAX_NAMES = 10;
 
 interface LocalPredictorOptions {
-  /** Whether a flag has set the capabilities. */
+  /** Whether the user has passed both `--kube-version` and `--api-versions`. */
   hasCapabilities: boolean;
   isParent(release: Release): boolean;
   onRender(release: Release): void;
@@ -33,7 +33,10 @@ export class LocalPredictor extends Predictor {
     super(deps);
   }
 
-  /** A folder without a kustomization counts with all of its files, also those that only its children read. */
+  /**
+   * Whether the change affects the inputs of a Release's render. For a folder without a kustomization, the base class
+   * counts every file, even one that only child applications read. So this also compares the two render jobs.
+   */
   override async hasChangedInputs(...[before, after]: Parameters<Predictor["hasChangedInputs"]>) {
     const isChanged = await super.hasChangedInputs(before, after);
     const { spec } = after.release;
@@ -71,7 +74,8 @@ export class LocalPredictor extends Predictor {
       ...gap,
       message: advise(gap.message),
     }));
-    // A parent is rendered for every edit of its children, whose own diffs show the effect.
+    // An empty diff of a parent needs no note. It is rendered for every edit of its children, whose own diffs show the
+    // effect.
     const isEmpty = before && after && !prediction.diff && !this.options.isParent(change.after!.release);
     const used = isEmpty ? this.#listSubstitutes(substitutes) : [];
     if (used.length > 0) {

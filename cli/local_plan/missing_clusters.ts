@@ -7,12 +7,13 @@ import { getConfigurationType } from "../../shared/convert/argocd/kinds.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../../shared/convert/objects.ts";
 import type { ConvertedRoot } from "./conversions.ts";
 
-/** No tool renders these, except as the content of a ConfigMap. */
+/** Matches documentation and CI files. Neither Argo CD nor Flux renders them, except as the content of a ConfigMap. */
 const DOCUMENTATION = /\.md$|^\.(github|gitlab)|^LICENSE/;
 
 /**
- * Which files such a set reads can depend on its clusters, so any change of manifests counts.
- * @param given the objects of `--with`. Their cluster Secrets are taken to be all that Git lacks
+ * Returns a note that names the ApplicationSets whose cluster generators find no cluster Secret in Git. Any change of
+ * manifests gets the note, because the files that such a set reads can depend on its clusters.
+ * @param given the objects of `--with`. If one is a cluster Secret, no cluster is assumed to be missing
  */
 export function listMissingClusters(
   roots: readonly ConvertedRoot[],

@@ -1,4 +1,8 @@
-/** Makes the cost of a local plan depend on the change, and not on the size of the repository. @module */
+/**
+ * Removes the Flux objects that a change cannot affect, so that the cost of a local plan depends on the change and not
+ * on the size of the repository.
+ * @module
+ */
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import type { ArtifactRef, NewEntry } from "../../shared/render/artifact/mod.ts";
 import { listArtifact } from "../../shared/render/pipeline/mod.ts";
@@ -7,8 +11,8 @@ import type { Snapshots } from "./snapshots.ts";
 import { findUnaffectedFiles } from "./unaffected/find_unaffected.ts";
 
 /**
- * Returns the snapshots in which the files of unaffected Flux objects are empty on both sides. The conversion of
- * Argo CD's objects builds only the sources that mention Applications, and keeps all files.
+ * Returns snapshots in which the files of unaffected Flux objects are empty on both sides. With Argo CD, the snapshots
+ * are returned unchanged, because its conversion builds only the sources that mention Applications.
  */
 export async function omitUnaffected(snapshots: Snapshots, roots: readonly LocalRoot[]): Promise<Snapshots> {
   if (!roots.every(({ base, merged }) => base?.tool === "Flux" && equalJson(base, merged))) return snapshots;

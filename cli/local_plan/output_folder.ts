@@ -7,7 +7,10 @@ import { toYaml } from "../../shared/base/yaml/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import type { Applier } from "./entry_points/entry_point.ts";
 
-/** Lists the files of the last run with their digests. No other file is ever replaced or removed. */
+/**
+ * The name of the index file, which lists the files of the last run with their digests. Files that it does not list are
+ * never replaced or removed.
+ */
 const INDEX = ".convoy-plan";
 const INDEX_LINE = /^([0-9a-f]{64}) {2}((?:\w[\w.-]*\/){2,}\w[\w.-]*\.yaml)$/gm;
 
@@ -41,7 +44,7 @@ export async function writeManifests(
   }
   for (const path of own.filter((path) => !files.has(path))) {
     await rm(join(dir, path));
-    // This fails for a folder that has other files.
+    // Remove the folders that are now empty. `rmdir` fails for the others, which is ignored.
     for (let at = dirname(path); at !== "."; at = dirname(at)) await rmdir(join(dir, at)).catch(() => {});
   }
   const lines = [...files].map(([path, text]) => `${sha256(text)}  ${path}\n`);
@@ -60,13 +63,19 @@ function toPath({ metadata, spec: { cluster, convertedFrom } }: Release, applier
   return `${[cluster.name, ...segments].map(toSegment).join("/")}.yaml`;
 }
 
-/** A name from the repository can be any text. If it has to be changed, a digest keeps it unique. */
+/**
+ * Turns a name from the repository, which can be any text, into a safe path segment. If that changes the name, a digest
+ * is appended to keep it unique.
+ */
 function toSegment(name: string): string {
   const safe = name.toLowerCase().replace(/^\W|[^\w.-]/g, "_").slice(0, 200);
   return safe === name ? name : `${safe}-${sha256(name).slice(0, 8)}`;
 }
 
-/** Returns undefined if the file does not exist. The folder may be in the checkout, where a commit can add a symlink. */
+/**
+ * Reads a file in the output folder, or returns undefined if it does not exist. It refuses to follow a symlink, because
+ * the folder may be in the checkout, where a commit can add one.
+ */
 async function readOutput(dir: string, path: string): Promise<string | undefined> {
   let at = dir;
   for (const segment of path.split("/")) {

@@ -1,4 +1,7 @@
-/** Corrects what a report says about the objects that apply other applications. @module */
+/**
+ * Adjusts how the report of a local plan describes parents, which are the objects that apply other applications.
+ * @module
+ */
 import type { PlannedRelease, PlanReport, ReportOrigin } from "../../shared/api/plan/mod.ts";
 import { readOrigin } from "../../shared/convert/follow/assemble.ts";
 import type { ConvertedRepository } from "../../shared/convert/follow/convert_repository.ts";
@@ -11,8 +14,8 @@ export function listParents(sides: readonly ConvertedRepository[]): Set<string> 
 }
 
 /**
- * Names each generated Application by the path that it applies. It exists on both sides, so gaining or losing its Release
- * is no installation or removal.
+ * Renames each generated Application in a report to the path that it applies. Its action is always `Update`: the
+ * Application exists on both sides, so gaining or losing its Release is not an installation or a removal.
  */
 export function describeParents(
   report: PlanReport,
@@ -47,7 +50,10 @@ export function describeParents(
   };
 }
 
-/** The chart of a new Release only seems new, because the base has no Release to compare it with. */
+/**
+ * Reports a Release as updated. If it had another action, its chart changes are dropped, because the other side has no
+ * Release to compare the charts with.
+ */
 function toUpdate(release: PlannedRelease): PlannedRelease {
   const { charts: _, ...rest } = release;
   return release.action === "Update" ? release : { ...rest, action: "Update" };
@@ -57,7 +63,10 @@ function renameOrigin(origin: ReportOrigin, { path }: Applier): ReportOrigin {
   return { ...origin, title: path, object: { ...origin.object!, name: path } };
 }
 
-/** The name can also be that of a folder, so only the places that mean the Application count. */
+/**
+ * Replaces the name of a generated Application in a message with its path. A folder can have the same name, so only the
+ * phrases that are known to mean the Application are changed.
+ */
 function renameIn(message: string, { name, path }: Applier): string {
   const escaped = RegExp.escape(name);
   return message.replace(new RegExp(`\\bApplication [\\w-]+/${escaped}: `), "")

@@ -1,4 +1,7 @@
-/** Plans the working tree of a clone in this process, with the engine of the plan role. @module */
+/**
+ * Plans the changes in a clone's working tree. It runs the same planner as a Convoy server, but in this process.
+ * @module
+ */
 import { computePlan, createEmptyClient, LIMITS, type RenderedChange } from "../../controllers/plan/mod.ts";
 import { API_VERSION, type ConvertSettings, formatOrigin, type Plan, type Release } from "../../shared/api/mod.ts";
 import {
@@ -51,7 +54,7 @@ export interface LocalPlanOptions {
 export interface LocalPlanIo {
   clock: Clock;
   signal: AbortSignal;
-  /** Receives the step that starts. */
+  /** Called with a description of each step when it starts. */
   onProgress(text: string): void;
 }
 
@@ -62,10 +65,13 @@ const NO_DRY_RUN: NotChecked = {
   cause: "Limitation",
   isCaveat: true,
   message: "Nothing had a dry run, because a local plan uses no cluster. " +
-    "Unknown kinds, schema errors and changes of immutable fields can therefore pass",
+    "Unknown kinds, schema errors and changes of immutable fields can therefore pass unnoticed",
 };
 
-/** @throws Error for a clone or a file that cannot be used, or the abort reason */
+/**
+ * Returns the report of `convoy plan --local`.
+ * @throws Error for a clone or a file that cannot be used, or the abort reason
+ */
 export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Promise<ServedPlanReport> {
   const { clock, signal, onProgress } = io;
   const objects = await readGivenObjects(options.files);
@@ -94,7 +100,7 @@ export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Pro
   if (options.outputDir) await writeManifests(options.outputDir, [...renders.values()], found.appliers);
   for (const message of found.failures) report.notChecked.push({ cause: "Failure", message });
   report.notChecked.push(...listMissingClusters(roots, snapshots.changed, objects));
-  // What a broken application reads is unknown.
+  // List unread files only if no application has failed, because it is unknown which files a broken one reads.
   if (readPlanResult(report) === "Changed" || readPlanResult(report) === "Unchanged") {
     report.notChecked.push(...await orAbort(listUnreadFiles(clone, expanded, found.appliers), signal));
   }
@@ -151,13 +157,13 @@ async function runEngine(
   const change = await createLocalSources(snapshots, { sources, allowedHosts, clock, onProgress }).open(plan, signal);
   if ("notFetched" in change) throw new Error(change.notFetched);
   using cleanup = new DisposableStack();
-  // After an abort, the engine returns before it has closed the change.
+  // Close the change here too, because after an abort the engine returns before it has done so.
   cleanup.defer(() => change.close());
   const expanded = await Promise.all(converted.map((root) => expandSets(root, change, artifacts)));
   const roots = expanded.map(({ root }) => root);
   const { informers, targets } = createHub(roots);
   const errors: unknown[] = [];
-  // The report would refer to the log of a server.
+  // Collect logged errors and throw the first one below. Otherwise the report would refer to a server's log.
   const logger = Object.assign(Object.create(silentLogger), {
     error: (_: string, error: unknown) => errors.push(error),
   });

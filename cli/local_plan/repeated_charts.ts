@@ -1,10 +1,11 @@
-/** Lets the conversion and the prediction share the run of a chart. @module */
+/** Avoids rendering a chart twice, once for the conversion and once for the prediction. @module */
 import { sha256 } from "../../shared/render/artifact/mod.ts";
 import { encodeJob, type Engines } from "../../shared/render/pipeline/mod.ts";
 
 /**
- * The engines share the result of identical jobs. This makes the jobs identical that differ only in what cannot change
- * their manifests: the list of snippets, and placeholders for a chart that has generated nothing.
+ * Wraps the engines so that more Helm jobs are identical, because the engines run identical jobs only once. It removes
+ * two differences that cannot change the manifests: `listSnippets` is always set, and `placeholders` is dropped for a
+ * chart that has generated no values.
  */
 export function withoutRepeatedCharts(engines: Engines): Engines {
   const deterministic = new Set<string>();

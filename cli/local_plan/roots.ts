@@ -28,7 +28,10 @@ import type { Snapshots } from "./snapshots.ts";
 
 /** One cluster's installation of Argo CD or Flux. A side is unset if the change adds or removes it. */
 export interface LocalRoot {
-  /** A DNS label. It is also the name of the cluster in the settings, unless it is only that of the tool. */
+  /**
+   * The root's name, which is a DNS label. It also names the cluster, except that `argocd` has the cluster
+   * `in-cluster`.
+   */
   name: string;
   base?: ConvertSettings;
   merged?: ConvertSettings;
@@ -37,20 +40,28 @@ export interface LocalRoot {
 export interface FoundRoots {
   roots: LocalRoot[];
   appliers: Applier[];
-  /** The entry points that the change breaks. Argo CD would skip such a file, so no conversion reports it. */
+  /**
+   * A message for each entry point that the change breaks. Argo CD would skip such a file, so no conversion reports it.
+   */
   failures: string[];
-  /** What was assumed or left out. */
+  /** Notes for the report about what the search has assumed or left out. */
   notes: string[];
 }
 
 export interface RootRequest {
   /** The values of `--entry`. Paths are relative to the root of the repository. */
   entries?: readonly string[] | undefined;
-  /** The objects of `--with`. The settings get no values of their Secrets. */
+  /**
+   * The objects of `--with`. The values of their Secrets are masked before they are copied into the conversion
+   * settings.
+   */
   objects?: readonly InputObject[] | undefined;
 }
 
-/** @throws UsageError if there is no entry point, or `entries` has an unknown one */
+/**
+ * Finds the installations that the change reaches, and builds their conversion settings for both sides.
+ * @throws UsageError if there is no entry point, or `entries` has an unknown one
+ */
 export async function findRoots(
   snapshots: Snapshots,
   { entries = [], objects = [] }: RootRequest,
@@ -82,12 +93,13 @@ export async function findRoots(
   const roots = followed.map(({ tool, name, entryPoints, settings }): LocalRoot => {
     const sides = SIDES.flatMap((side) => {
       const first = entryPoints.flatMap(({ objects }) => objects[side] ?? []);
-      // The first of two objects with the same name counts.
+      // If two objects have the same key, keep the first.
       const unique = Map.groupBy([...first, ...settings[side]?.toReversed() ?? []], getObjectKey);
       const convert: ConvertSettings = {
         tool,
         cluster: { name: toClusterName(name) },
-        // A generator or a chart can take a remote's URL from anywhere.
+        // Include the remotes' URLs even if the search saw no object use them, because a generator or a chart can
+        // produce them.
         urls: [...new Set([...urls, CLONE_URL, ...snapshots.urls])],
         revisions: [...revisions, CLONE_BRANCH],
         objects: [...unique.values()].map(([object]) => object!),
@@ -110,14 +122,16 @@ export async function findRoots(
     failures: broken.map((path) => `The entry point ${path} is not valid YAML`),
     notes: [
       ...isSubstitute
-        ? [`No application follows ${branch}, so the plan takes the change to be for ${revisions[0]}`]
+        ? [`No application follows ${branch}, so the plan assumes that the change is merged into ${revisions[0]}`]
         : [],
       ...others.map(({ name, sync }) => `${name} follows ${sync!.revision}, so this change does not reach it`),
     ],
   };
 }
 
-/** Argo CD has its own name for the cluster on which it runs. */
+/**
+ * Returns the name of a root's cluster. For the root `argocd`, that is `in-cluster`, as Argo CD calls its own cluster.
+ */
 function toClusterName(root: string): string {
   return root === "argocd" ? "in-cluster" : root;
 }
@@ -149,7 +163,10 @@ function select(all: readonly Installation[], entries: readonly string[]): Insta
     .filter(({ entryPoints }) => entryPoints.length > 0);
 }
 
-/** The settings are part of a Release's spec, which a report can show. */
+/**
+ * Masks the values of a Secret, except for the public keys of Argo CD's configuration. The object becomes part of a
+ * Release's spec, which a report can show.
+ */
 function withoutSecretValues(object: JsonObject): JsonObject {
   if (object.kind !== "Secret") return object;
   const isPublic = (key: string): boolean => getConfigurationType(object) !== undefined && PUBLIC_KEY.test(key);

@@ -20,7 +20,7 @@ export interface LocalFlags {
   apiVersions?: string[];
 }
 
-/** A shorter run shows no progress. */
+/** Progress is shown only after this delay, so a short run prints none. */
 const QUIET_MS = 1_500;
 const CLEAR_LINE = "\r\x1b[K";
 
@@ -54,7 +54,7 @@ export async function runLocal(
     if (interrupt.signal.aborted) throw new Error("The plan was interrupted");
     if (!timeout.signal.aborted) throw error;
     throw new Error(
-      `Cannot finish the plan within ${timeoutMs / 1000} s: raise --timeout, or select fewer with --entry`,
+      `Cannot finish the plan within ${timeoutMs / 1000} s: raise --timeout, or select fewer entry points with --entry`,
     );
   }
 }
@@ -69,7 +69,7 @@ function catchInterrupts(): { signal: AbortSignal } & Disposable {
   return { signal: controller.signal, [Symbol.dispose]: stop };
 }
 
-/** Keeps the current step on one line of a terminal, and removes it in the end. */
+/** Shows the current step on one line of the terminal, and clears that line when it is disposed. */
 function showProgress(clock: Clock): { show(text: string): void } & Disposable {
   let step = "";
   let isShown = false;

@@ -20,16 +20,16 @@ export interface Snapshots extends AsyncDisposable, Omit<Comparison, "remote"> {
   /** The top folder of the working tree. */
   root: string;
   /**
-   * Keeps further artifacts in memory. A file of the clone has its blob ID as its digest, and the size 0. Its `read`
-   * can throw an ArtifactError that names the fix.
+   * An in-memory store with both sides, to which further artifacts can be added. A file of the clone has its blob ID as
+   * its digest, and the size 0. Its `read` can throw an ArtifactError that names the fix.
    */
   artifacts: ArtifactStore;
   base: ArtifactRef;
-  /** Set if `base` lacks the applications that the change cannot affect. */
+  /** The base commit with all files. It is set only if `omitUnaffected` has removed applications from `base`. */
   completeBase?: ArtifactRef;
   /** The files that `git add --all` would store. */
   merged: ArtifactRef;
-  /** The paths that are added, modified or removed, also as symlinks show them. */
+  /** The paths that are added, modified or removed, including the paths at which symlinks show those files. */
   changed: string[];
   /** The URLs of the remotes, without credentials. Those of the main remote come first. */
   urls: string[];
@@ -43,10 +43,13 @@ export interface SnapshotOptions {
   signal: AbortSignal;
 }
 
-/** The files in which entry points are searched. */
+/** Matches the files that are searched for entry points. */
 const MANIFEST = /\.(ya?ml|json)$/i;
 
-/** @throws Error that names the `git fetch` or the flag that the clone needs */
+/**
+ * Opens the base commit and the working tree of a clone as two artifacts.
+ * @throws Error that names the `git fetch` or the flag that the clone needs
+ */
 export async function openSnapshots({ folder, base: named, signal }: SnapshotOptions): Promise<Snapshots> {
   const clone = await openClone(folder, signal);
   const { git, promisor } = clone;
@@ -65,7 +68,8 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
     .catch((error) => missing.size > 0 ? rejectPartialClone("the folders of the base") : Promise.reject(error));
   const changes = await readWorkingChanges(clone, files.objects, baseCommit);
   const written = [...changes.values().filter((entry) => !!entry)];
-  // Otherwise an entry point would be overlooked, or the change would seem to repair an application.
+  // Refuse a partial clone that lacks a manifest or a changed file. Otherwise an entry point would be overlooked, or
+  // the change would seem to repair an application.
   const lacked = missing.size > 0 &&
     [...before, ...written].find(({ id, path, read }) =>
       missing.has(id) && !read && (changes.has(path) || MANIFEST.test(path))
@@ -73,7 +77,8 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
   if (lacked) rejectPartialClone(`the content of "${lacked.path}"`);
 
   const artifacts = new MemoryArtifactStore((id) => files.read(id), 'run "git submodule update --init --recursive"');
-  // Most entries are on both sides, so they are built once and never hashed. Each side lists its skipped submodules.
+  // Most entries are on both sides, so they are built once and never hashed. Submodules are built for each side,
+  // because each has its own list of skipped submodules.
   const { common = [], own = [] } = Object.groupBy(
     before,
     ({ mode, path }) => mode === SUBMODULE || changes.has(path) ? "own" : "common",

@@ -56,11 +56,14 @@ interface LocalContext {
   missingDependencies: MissingDependencyCache;
   /** The GitRepository that the Plan names. */
   planned: GitRepository | undefined;
-  /** The sources that were found to have a remote base in the merged branch. */
+  /** The keys of the sources with a Kustomize remote base that points to the branch into which the change is merged. */
   dependents: Set<string>;
 }
 
-/** The GitRepository that a Plan names gets the snapshots, as does any other that follows the clone's branch. */
+/**
+ * Creates the sources of a local plan. The snapshots of the clone serve the GitRepository that the Plan names, and any
+ * other that follows the clone's branch. All other sources are downloaded.
+ */
 export function createLocalSources(snapshots: Snapshots, options: LocalSourceOptions): PlanSources {
   const { artifacts, base, merged, baseCommit, headCommit, urls } = snapshots;
   const { sources, allowedHosts, clock, onProgress } = options;
@@ -82,7 +85,7 @@ export function createLocalSources(snapshots: Snapshots, options: LocalSourceOpt
       const planned = catalog.get(`GitRepository ${source.namespace ?? metadata.namespace}/${source.name}`) as
         | GitRepository
         | undefined;
-      // Without a remote, the URL of the planned repository may come from the change.
+      // Do not trust the URL of the planned repository. If the clone has no remote, that URL may come from the change.
       policy.addFromBase(
         ...urls.map(toGitAddress),
         ...catalog.listAll().filter((one) => one !== planned).map(toSourceAddress),
@@ -148,7 +151,10 @@ class LocalResolver extends SideResolver {
     });
   }
 
-  /** The message names the address, because the user never wrote the source's name. A flag can repair a refusal. */
+  /**
+   * Describes a failed download without the source's name, which Convoy generated and the user would not recognize. A
+   * refused host counts as `Unavailable`, because `--allow-host` fixes it.
+   */
   protected override toNotFetched(id: string, error: unknown): NotFetched {
     const { cause, notFetched } = super.toNotFetched(id, error);
     const isRefused = error instanceof SourceFailure && error.reason === "HostDenied";
@@ -181,7 +187,10 @@ function isCloneBranch({ snapshots: { urls, branches } }: LocalContext, url: str
     ["HEAD", ...branches].includes(ref.replace(/^refs\/heads\//, ""));
 }
 
-/** A download is the same on both sides, unless the change edits its source or it is the merged branch itself. */
+/**
+ * Whether a Release downloads the same files on both sides. It does, unless the change edits one of its sources, or it
+ * has a remote base in the branch into which the change is merged.
+ */
 async function keepsDownloads(
   ctx: LocalContext,
   release: Release,

@@ -20,10 +20,16 @@ import { admit } from "./hub.ts";
 import type { Snapshots } from "./snapshots.ts";
 
 const MANIFEST = [/^apiVersion: *\S/m, /^kind: *\S/m, /^metadata:/m];
-/** The plan has its own note for the objects of the tools that it does not reach. */
+/**
+ * Matches the objects of Flux and Argo CD. They are skipped here, because the plan has a separate note for unreached
+ * ones.
+ */
 const TOOL_OBJECT = [/^apiVersion:.*\bfluxcd\./m, matchKinds("Application|ApplicationSet|AppProject")];
 
-/** A file counts as read if a render lists its folder. A removed file is never named. */
+/**
+ * Returns a note that names the changed files which no application reads. A file counts as read if a render lists its
+ * folder. Removed files are never named.
+ */
 export async function listUnreadFiles(
   snapshots: Snapshots,
   roots: readonly ConvertedRoot[],
@@ -41,7 +47,7 @@ export async function listUnreadFiles(
   const markRead = (paths: readonly string[]): void => {
     unread = unread.filter((file) => !paths.some((path) => contains(path, file)));
   };
-  // The Application that applies one file lists the whole folder.
+  // A generated Application for a single file lists its whole folder, so mark only that file as read.
   const single = appliers.filter(({ path }) =>
     files.file(path) && !files.file(posix.join(getFolder(path), "Chart.yaml"))
   );
@@ -70,7 +76,7 @@ async function isDeployable(files: SourceFiles, path: string): Promise<boolean> 
   const chart = /^(|.*?\/)(templates\/.*(?<!\.md|\.txt)|(Chart|values[^/]*)\.ya?ml)$/.exec(path)?.[1];
   if (chart !== undefined && files.file(`${chart}Chart.yaml`)) return true;
   if (KUSTOMIZATION_NAMES.includes(posix.basename(path))) return true;
-  // A link can lead out of the repository.
+  // A symlink that leads out of the repository cannot be read, and does not count as a manifest.
   const data = /\.ya?ml$/.test(path) && await unlessRejected(ArtifactError, file.read());
   const text = (data && tryDecodeText(data)) || "";
   return MANIFEST.every((line) => line.test(text)) && !TOOL_OBJECT.some((line) => line.test(text));

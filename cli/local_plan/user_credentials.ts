@@ -1,4 +1,4 @@
-/** Reads the credentials that the user's Helm and Docker have. Errors name files, but never quote them. @module */
+/** Reads the user's Helm and Docker credentials. Errors name the files, but never quote their content. @module */
 import { Buffer } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +12,10 @@ import { ProgramError } from "../../shared/base/programs/mod.ts";
 import { silentLogger } from "../../shared/base/runtime/mod.ts";
 import { tryParseDocuments } from "../../shared/base/yaml/mod.ts";
 
-/** A missing or broken configuration gives no login, because most charts need none. */
+/**
+ * Looks up the user's logins for registries. A missing or broken configuration file means no login instead of an error,
+ * because most charts need none.
+ */
 export class UserCredentials {
   readonly #repositoriesFile: string | undefined;
   readonly #registryFiles: string[];
@@ -38,7 +41,11 @@ export class UserCredentials {
     return typeof url === "string" ? url.replace(/(?<=:\/\/)[^/]*@/, "") : repository;
   };
 
-  /** Uses the entry of repositories.yaml with this URL, or else another of its server. @throws SourceFailure */
+  /**
+   * Returns the credentials of the entry in Helm's repositories.yaml that has this URL, or else of another entry on the
+   * same server.
+   * @throws SourceFailure
+   */
   forRepository(url: URL): Credentials {
     const toPath = ({ pathname }: URL): string => pathname.replace(/\/$/, "");
     const entries = this.#listRepositories().flatMap((entry) => {
@@ -54,7 +61,10 @@ export class UserCredentials {
     return { ...password && { username, password }, ...ca && { ca }, ...cert && key && { client: { cert, key } } };
   }
 
-  /** Uses Helm's login, or else Docker's. @param url the registry's origin and the repository */
+  /**
+   * Returns the credentials for an OCI registry: Helm's login, or else Docker's.
+   * @param url the registry's origin, followed by the repository's path
+   */
   async forRegistry(url: URL, signal: AbortSignal): Promise<Credentials> {
     const { username: _username, password: _password, ...tls } = this.forRepository(url);
     let missingLogin: string | undefined;
@@ -103,7 +113,7 @@ function readDocument(file: string | undefined): JsonObject {
   }
 }
 
-/** As in Docker, the host's own helper takes precedence over a stored login. */
+/** Finds a registry's login in a Docker config file. As in Docker, a `credHelpers` entry overrides a stored login. */
 function findDockerLogin({ credHelpers, auths, credsStore }: JsonObject, url: URL): Credentials | undefined {
   for (const config of [{ credHelpers }, { auths, credsStore }]) {
     const data = { ".dockerconfigjson": Buffer.from(JSON.stringify(config)).toString("base64") };

@@ -53,7 +53,10 @@ export interface Deployer {
 
 export interface SwitchContext {
   clock: Clock;
-  /** Formats the Deployer's record, and tells whether this run has written the live one. */
+  /**
+   * Formats the switch record for the Deployer's annotation, and tells whether this run wrote the record on the
+   * cluster.
+   */
   lease: RecordLease;
   /** The Releases that replace the Deployer, each with the objects that it observes or manages. */
   releases: { release: Release; objects: EntryKey[] }[];
@@ -80,7 +83,10 @@ export interface Part {
   steps?: Step[];
 }
 
-/** `toolTimeoutMs` is the other tool's own time limit for what the step waits for. `--timeout` starts again after it. */
+/**
+ * The progress of a step. `toolTimeoutMs` is the other tool's own time limit for the work that the step waits for, such
+ * as a health check. The step gets that time in addition to `--timeout`.
+ */
 export type StepProgress = Progress<true> & { toolTimeoutMs?: number };
 
 /** A level-based step, which may run again after an interruption at any point. */
@@ -93,15 +99,15 @@ export interface Step {
    * @param warn prints a warning, once for each text
    */
   advance(signal: AbortSignal, warn: (text: string) => void): Promise<StepProgress>;
-  /** Precedes `advance`, and asks a Release to take over or to observe. */
+  /** Asks a Release to take over or to observe. It runs before `advance`. */
   request?: Step["advance"];
-  /** Whether this or an earlier run may have sent that request. From then on, a failure undoes nothing. */
+  /** Whether this or an earlier run may have sent `request`. Once it is set, a failure no longer undoes any step. */
   isRequested?: boolean;
-  /** Reverts what `advance` has written in this run, also if it has not seen the response. */
+  /** Reverts what `advance` has written in this run, including a write whose response never arrived. */
   undo?: Step["advance"] | undefined;
 }
 
-/** Returns the `advance` of work that needs no further evidence. */
+/** Turns `work` into the `advance` of a step that is done as soon as `work` returns. */
 export function toAdvance(work: (signal: AbortSignal) => Promise<unknown>): Step["advance"] {
   return async (signal) => {
     await work(signal);

@@ -13,7 +13,7 @@ import type { Unit } from "./units.ts";
 
 const UNREADABLE = "because the tool's objects cannot be read";
 
-/** The arguments of `convoy switch`. */
+/** The arguments of `convoy switch` with which the user can continue or undo the failed run. */
 export interface Commands {
   continue: string;
   undo(releases: string[]): string;
@@ -24,11 +24,14 @@ interface Finding {
   text: string;
   title: string;
   release: string | undefined;
-  /** Whether the application is between the two tools. */
+  /** Whether the switch of the application has begun but is not complete. */
   isUnfinished: boolean;
 }
 
-/** It reads the live objects, because a write can take effect although its request has failed. */
+/**
+ * Returns the lines that say which tool deploys each application after a failure, and which command to run next. It
+ * reads the live objects, because a write can take effect although its request has failed.
+ */
 export async function describeAftermath(
   attempts: Attempt[],
   action: Action,
@@ -74,7 +77,7 @@ async function examine(unit: Unit, action: Action, isRequested: boolean, { api }
     const own = unit.deployers.flatMap(({ members }, i) => members.includes(member) ? states?.[i] ?? "Unreadable" : []);
     const answers = own.map((state) => readDeployer(current ?? release, { state }));
     const deployer = answers.find(({ type }) => type === "Neither") ?? answers[0]!;
-    // Without the hub, the spec from the plan holds unless this run has asked for a change.
+    // If the hub cannot be read, use the Release's spec from the plan, unless this run has asked to change that spec.
     const isKnown = current !== undefined || !isRequested;
     const mayFollow = isRequested && action !== "Back";
     return {

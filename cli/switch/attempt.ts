@@ -14,7 +14,7 @@ import { recordToolCluster } from "./tool_cluster.ts";
 
 /** The time limit of a write that cleans up. It does not depend on `--timeout`, which may have caused the failure. */
 const CLEANUP_MS = 20_000;
-/** The time limit of a read that the cleanup can do without. */
+/** The time limit of a read whose failure does not keep the cleanup from continuing. */
 export const LOOKUP_MS = 5_000;
 
 export interface RunOptions {
@@ -24,12 +24,14 @@ export interface RunOptions {
   timeoutMs: number;
   /** Aborted when the user interrupts the command. */
   interruption: AbortSignal;
-  /** The flags that another `convoy switch` needs to reach the same objects, each after a space. */
+  /**
+   * The flags that another `convoy switch` needs to reach the same objects, with a leading space, such as ` -n shop`.
+   */
   flags: string;
 }
 
 export class Attempt {
-  /** The steps that have started, for each group that has. */
+  /** The steps that have started, by group. */
   readonly #started = new Map<Group, Step[]>();
 
   constructor(readonly groups: Group[], private readonly options: RunOptions, private readonly showsProgress = false) {}
@@ -39,7 +41,10 @@ export class Attempt {
     return this.groups.some(({ steps }) => steps.some(({ isRequested }) => isRequested));
   }
 
-  /** Marks the objects that an earlier run has stopped as in progress, and tells Convoy where they are. */
+  /**
+   * Records which cluster runs the other tool, and marks the objects that an earlier run has stopped as in progress
+   * again.
+   */
   async begin(): Promise<void> {
     const { api, interruption, timeoutMs } = this.options;
     interruption.throwIfAborted();
@@ -58,7 +63,10 @@ export class Attempt {
     );
   }
 
-  /** Sends the step's request. An interruption waits for that, because nothing can be undone any more. */
+  /**
+   * Sends the step's request, if it has one. Ctrl-C does not abort the sending, because from here on no step can be
+   * undone.
+   */
   async request(step: Step): Promise<void> {
     const { request, description } = step;
     if (!request) return;
@@ -94,7 +102,10 @@ export class Attempt {
     }
   }
 
-  /** Records that this run no longer works on the objects. If that fails, the record says so within a minute. */
+  /**
+   * Removes `until` from the switch records, to show that this run has ended. If that fails, it expires within a
+   * minute.
+   */
   async end(): Promise<void> {
     this.stopRenewing();
     await forEachLimit(
@@ -111,7 +122,10 @@ export class Attempt {
     return [...new Set(this.groups.flatMap(({ unit }) => unit?.deployers.map(({ lease }) => lease) ?? []))];
   }
 
-  /** Whether another client has changed `spec.observeOnly`. A hub that is down must not keep the tool stopped. */
+  /**
+   * Whether another client has changed `spec.observeOnly` of one of the group's Releases. If the hub cannot be read,
+   * the answer is no, so that the undo goes ahead and the other tool does not stay stopped.
+   */
   async #hasChanged({ unit }: Group): Promise<boolean> {
     const { client, clock } = this.options.api;
     using timeout = startTimeout(clock, LOOKUP_MS);
@@ -140,7 +154,10 @@ export class Attempt {
         timeoutMessage: `The step "${description}" did not finish`,
         onProgress: io.confirm && this.showsProgress ? report : undefined,
       });
-    /** Is done with the time in ms that the other tool needs first, which is 0 at the end of the step. */
+    /**
+     * Advances the step once. `done` is 0 if the step has finished, or else the time in ms by which to extend the wait
+     * for the other tool.
+     */
     const check = async (signal: AbortSignal, mayExtend: boolean): Promise<Progress<number>> => {
       const progress = await advance(signal, warn).catch((error): StepProgress => {
         if (!hasReason(error, "Conflict")) throw error;

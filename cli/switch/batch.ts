@@ -1,9 +1,16 @@
-/** Lets the applications of a root share a write, because each write converts and applies the whole root. @module */
+/**
+ * Groups the applications of a root so that they switch with one write to the root. Each write makes Convoy convert and
+ * apply the whole root again.
+ * @module
+ */
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 
 /** A batch stops waiting for stuck applications when none has joined for this long. */
 const QUIET_MS = 10_000;
-/** How long an application waits for others. During a switch, no tool deploys it meanwhile. */
+/**
+ * The longest time that an application waits for others. It is limited because no tool deploys the application
+ * meanwhile.
+ */
 const MAX_WAIT_MS = 60_000;
 
 export class Batch {

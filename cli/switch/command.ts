@@ -90,7 +90,7 @@ async function runSwitch(args: string[], options: Options, io: CommandIo): Promi
   await withConnection(options, io.clock, async (api) => {
     using sites = new Sites(api, options);
     const plans: (Plan | RootPlan)[] = [];
-    // Every later step would fail with a less useful message.
+    // Check for read-only Clusters first, because every later step would fail with a less useful message.
     const blockers = action === "Back"
       ? []
       : await listReadOnlyBlockers(api.client, await readReleases(api, selection), options);

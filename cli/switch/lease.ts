@@ -1,4 +1,8 @@
-/** Keeps `until` of a record in the future while this run works on the object, so that Convoy reports no gap. @module */
+/**
+ * Renews the field `until` of an object's switch record while this run works on the object. Convoy then does not report
+ * that neither tool deploys it.
+ * @module
+ */
 import { type Release, SWITCH_RECORD } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
@@ -15,7 +19,7 @@ const RENEWAL_MS = 20_000;
 const RETRY_MS = 3_000;
 
 export class RecordLease {
-  /** The values that this run has written. They tell its record from that of another run. */
+  /** The values of `until` that this run has written. They distinguish its record from that of another run. */
   readonly #issued = new Set<string | undefined>();
   #cancelRenewal: (() => void) | undefined;
 

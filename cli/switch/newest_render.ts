@@ -5,10 +5,15 @@ import { hasReason } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 
 const MAX_ATTEMPTS = 5;
-/** The controller deletes a Render just before its status names the next one. */
+/**
+ * The base delay between attempts. A retry is needed because the controller deletes a Render just before the Release's
+ * status names the next one.
+ */
 const RETRY_MS = 300;
 
-/** Calls `read` again with the current Release if the Render that it asked for is gone. */
+/**
+ * Returns the result of `read`. If the Render that it reads was deleted, this fetches the Release again and retries.
+ */
 export async function withNewestRender<T>(
   { client, clock }: ApiConnection,
   release: Release,

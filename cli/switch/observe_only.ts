@@ -90,7 +90,7 @@ export async function planObserveOnly(
   const step: Step = needsWrite
     ? { description, request: toAdvance(() => write(false)), advance }
     : { description: `Wait for ${title}`, advance };
-  // An override of an earlier run may be waiting for an approval.
+  // An override that an earlier run has written also counts as a request, because it may be waiting for an approval.
   step.isRequested = !needsWrite || (set !== undefined && findOverride(set, release) === observeOnly);
   return { notes, steps: [step] };
 }

@@ -7,8 +7,9 @@ import type { ApiConnection } from "../common/connect.ts";
 import type { Member } from "./units.ts";
 
 /**
- * Asks the cluster with empty dry runs, because a stored estimate outlasts the grant of the permission by minutes.
- * Returns false if it gets no answer.
+ * Whether a Release may patch the objects whose drift was estimated without a dry run. It sends an empty patch for each
+ * as a dry run, because the stored estimate remains for minutes after the permission is granted. Returns false if the
+ * cluster does not answer.
  */
 export async function mayPatchObjects(api: ApiConnection, { release, inventory }: Member): Promise<boolean> {
   const estimated = inventory?.inventory?.filter(({ drift }) => drift?.estimated) ?? [];

@@ -34,7 +34,7 @@ export interface Group {
   /** Unset if no object of another tool deploys the Releases' objects. */
   tool: string | undefined;
   toolObjects: string[];
-  /** Unset for a change of the root itself. */
+  /** The applications that the steps act on. It is unset if the steps change the root itself. */
   unit?: Unit;
   steps: (Step & { isDone?: boolean })[];
   /** Changes in Git that are due after the steps. */
@@ -161,7 +161,10 @@ export async function createSwitchPlan(planner: Planner, selected: Release[], ac
   return { action, groups, blockers, gitChanges };
 }
 
-/** Whether Convoy has been asked before this run to deploy the object, or else to observe it. */
+/**
+ * Whether an earlier run or the user has already asked Convoy to deploy the object or, if `deploys` is false, to
+ * observe it.
+ */
 function hasRequest({ root, members }: Unit, title: string, deploys: boolean): boolean {
   const settings = root?.spec.render.convert;
   if (members.length === 0) return (settings !== undefined && isSwitchWanted(settings, title)) === deploys;

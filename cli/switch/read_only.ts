@@ -1,4 +1,8 @@
-/** Refuses a switch on a Cluster that Convoy cannot change, and waits for the comparisons after it gets write access. @module */
+/**
+ * Refuses a switch on a read-only Cluster. After the Cluster gets write access, it waits until Convoy has compared the
+ * applications with it.
+ * @module
+ */
 import { type Cluster, clusterKey, CLUSTERS, getClusterRef, type Release } from "../../shared/api/mod.ts";
 import {
   classifyApplication,
@@ -16,7 +20,10 @@ import { listChildren } from "../follow/outcome.ts";
 import { poll, rereadRelease } from "../wait/poll.ts";
 import type { SiteOptions } from "./sites.ts";
 
-/** The remaining applications are taken as they are when none has been compared for this long. */
+/**
+ * If no further application has been compared for this long, the wait ends and the command goes on without their
+ * results.
+ */
 const STALLED_MS = 15_000;
 
 /** Returns one blocker for each read-only Cluster that the switch writes to. For a root, that is the tool's Cluster. */
@@ -44,7 +51,10 @@ export async function listReadOnlyBlockers(
   return blockers;
 }
 
-/** Waits for the applications that have no comparison yet, as after their Cluster has got write access. */
+/**
+ * Waits until each application has been compared with its cluster, or until the comparisons stall. They can be missing
+ * because the Cluster has just got write access.
+ */
 export async function awaitFirstComparisons(
   api: ApiConnection,
   selected: readonly Release[],

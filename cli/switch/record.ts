@@ -2,7 +2,9 @@
 import { SWITCH_RECORD } from "../../shared/api/mod.ts";
 import { keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 
-/** kustomize-controller leaves the fields of this manager alone, whereas it removes those of kubectl. */
+/**
+ * The field manager of the switch. kustomize-controller leaves its fields alone, whereas it removes those of kubectl.
+ */
 export const SWITCH_MANAGER = "convoy-switch";
 
 export interface SwitchRecord<T> {
@@ -10,7 +12,7 @@ export interface SwitchRecord<T> {
   releases: string[];
   /** The adapter's settings from before the switch, which `--back` restores. */
   restore: T;
-  /** Set if a root converts the object although no parent applies it, whatever its labels say. */
+  /** Set if the object is an entry point: a root converts it, but no parent applies it, even if its labels name one. */
   isEntryPoint?: true | undefined;
   /** While this time is in the future, a command is working on the object. */
   until?: string | undefined;

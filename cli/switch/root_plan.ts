@@ -120,7 +120,7 @@ async function planReturn({ planner, root, applications, parents, writer, tool }
   const known = new Set([...applications, ...parents].map(({ title }) => title));
   const left = (await planner.sites.readTool(root)).map(({ deployer }) => deployer)
     .filter(({ title, object }) => !known.has(title) && isRecordedFor(root, object)).map(({ title }) => title);
-  const note = `These have left Git, and stay stopped. Delete them, or Convoy may deploy them if they return: ${
+  const note = `These have left Git, and stay stopped. Delete them, or Convoy may deploy them if they return to Git: ${
     left.join(", ")
   }.`;
   return { stages: [stage], ...report(dropped), notes: left.length > 0 ? [note] : [] };
@@ -285,7 +285,7 @@ function report(dropped: Planned): Pick<RootPlan, "skipped" | "gitChanges"> {
   return { skipped, gitChanges: [...new Set(gitChanges)] };
 }
 
-/** Sets `finished`, or without `except` removes it. */
+/** Returns the step that sets the root's `spec.render.convert.finished`, or removes it if `except` is undefined. */
 function recordFinish({ root, writer }: Context, except: string[] | undefined): Step {
   const field = "spec.render.convert.finished";
   return {
@@ -306,7 +306,7 @@ function checkTree({ planner, root }: Context, staying: FollowedUnit[]): Step {
         .filter((unit) => exists(unit) && isStopped(unit) === expected.has(unit.title));
       if (changed.length > 0) {
         const names = formatNames(changed.map(({ title }) => title));
-        return { failed: `These have appeared or changed since the plan was made: ${names}` };
+        return { failed: `These applications have appeared or changed since the plan was made: ${names}` };
       }
       return { done: true };
     },

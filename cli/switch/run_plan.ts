@@ -8,7 +8,10 @@ import type { Action, Group, Plan } from "./plan.ts";
 export const INTERRUPTION_WARNING =
   "\nIf the command is killed, run it again. Until then, some objects may be updated by neither tool.";
 
-/** @throws Error if a step fails, or if the user has to commit a change */
+/**
+ * Runs the steps of a plan, one group after another.
+ * @throws Error if a step fails, or if the user has to commit a change
+ */
 export async function runPlan({ action, groups }: Plan, options: RunOptions): Promise<void> {
   const { io } = options;
   const isRemoval = action === "Finish";

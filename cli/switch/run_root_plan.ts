@@ -8,16 +8,22 @@ import { Batch } from "./batch.ts";
 import type { RootPlan, Stage, Task } from "./root_plan.ts";
 import { INTERRUPTION_WARNING } from "./run_plan.ts";
 
-/** The limit before and after the write to the root. Each running task polls up to four times a second. */
+/**
+ * How many tasks run their steps at once, counted separately before and after the write to the root. Each running task
+ * polls up to four times a second.
+ */
 const CONCURRENCY = 25;
-/** A returning application has no tool until its turn comes after that write, so only this many are under way. */
+/**
+ * How many applications `--back` works on at once. After the write to the root, no tool deploys an application until
+ * its remaining steps run, so this limits how many are left waiting.
+ */
 const MAX_RETURNING = 100;
 
-/** @throws Error if a task fails */
+/** Runs the stages of a following root's plan in order. @throws Error if a task fails */
 export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<void> {
   const { stages, action, groups, isPartial } = plan;
   if (stages.length > 0) options.io.printError(INTERRUPTION_WARNING);
-  // One write to the root decides a finish, or its undoing, for all objects.
+  // A finish, or its undoing, takes effect for all objects with one write to the root, so all groups share one Attempt.
   const whole = action === "Finish" || isPartial ? new Attempt(groups, options) : undefined;
   try {
     await whole?.begin();
@@ -33,12 +39,12 @@ export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<
     await whole?.end();
     throw error;
   }
-  // The second plan goes on with the objects that are still stopped.
+  // After a partial plan, do not mark the run as ended, because the second plan continues with the stopped objects.
   if (isPartial) whole?.stopRenewing();
   else await whole?.end();
 }
 
-/** Returns the tasks that have not succeeded. */
+/** Runs the tasks of a stage concurrently, and returns those that have not succeeded. */
 async function runStage(
   { tasks, result }: Stage,
   whole: Attempt | undefined,
@@ -89,7 +95,7 @@ function getCommands({ root: key, action, isPartial }: RootPlan): Commands {
   const root = key.split("/")[1]!;
   if (action === "Finish") return { continue: `${root} --finish`, undo: () => `${root} --back` };
   if (isPartial) return { continue: `${root} --back`, undo: () => `${root} --finish` };
-  // The root's name would also undo the applications that have succeeded.
+  // Name the Releases if there are few, because an undo with the root's name would also undo those that have succeeded.
   const select = (releases: string[]): string =>
     releases.length > 0 && releases.length <= 10 ? releases.join(" ") : root;
   return action === "Back"

@@ -39,7 +39,10 @@ import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 
 /** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
 const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
-/** A root's warning about Argo CD's settings. The Releases that a setting for certain kinds affects have their own. */
+/**
+ * Matches a root's warning about a global setting of Argo CD. It excludes settings for certain kinds, because each
+ * Release that they affect has its own warning.
+ */
 const GLOBAL_SETTING =
   /^ConfigMap \S+\/argocd-(cmd-params-)?cm\b(?!.*(health checks:|resource\.(customizations|(in|ex)clusions|compareoptions)))/;
 
@@ -290,7 +293,8 @@ async function findDifference(api: ApiConnection, release: Release, mayDiffer = 
     const advice = isBeingDeployed(release, api.clock.now()) ? "Try again when its recent commit is deployed." : hint;
     return `${title} differs from its cluster: ${inSync.message}. ${advice}`;
   }
-  // Without an inventory, a chart's crds/ are the only evidence that the other tool has deployed it.
+  // Compare only the inventory's objects. If there are none, compare a chart's crds/ too, because they are then the
+  // only evidence that the other tool has deployed the chart.
   const options = { isInventoryOnly: !isEmpty, format: "text" } as const;
   const hub = await compareThroughHub(api.client, releasePath(namespace, name), { from: "live", to, ...options });
   const result = hub.result?.unknown === 0 ? hub.result : await tryOnCluster(api, release, async (cluster, signal) => {

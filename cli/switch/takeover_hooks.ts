@@ -1,4 +1,4 @@
-/** Tells in the plan of a switch which hooks a takeover runs. @module */
+/** Describes the hooks that a takeover runs, for the plan of a switch. @module */
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import type { PlannedHook } from "../../shared/cluster/diff/mod.ts";
 import { ignoreForbidden } from "../../shared/kube/client/mod.ts";
@@ -10,7 +10,7 @@ import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { findFollowingRoot } from "../wait/conversion.ts";
 
-/** `text` follows the word "runs". */
+/** Returns whether the takeover may run hooks, and a `text` that completes the sentence "The takeover runs …". */
 export async function previewTakeoverHooks(
   api: ApiConnection,
   release: Release,

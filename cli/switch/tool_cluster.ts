@@ -4,7 +4,10 @@ import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.t
 import { SWITCH_MANAGER } from "./record.ts";
 import type { Unit } from "./units.ts";
 
-/** Writes only if the tool deploys from another cluster. A user who may edit only the ReleaseSet can still switch. */
+/**
+ * Annotates each Release with the ID of the other tool's cluster, if the tool deploys from another cluster. A Forbidden
+ * error is ignored, so that a user who may edit only the ReleaseSet can still switch.
+ */
 export async function recordToolCluster(
   hub: KubeClient,
   { deployer, site, members }: Unit["deployers"][number],

@@ -15,20 +15,29 @@ import { ObjectReader } from "./object_reader.ts";
 import { openSubmodule } from "./open_clone.ts";
 import { type GitEntry, SUBMODULE, SYMLINK } from "./working_changes.ts";
 
-/** Git does not check out such a path, but a commit can have it. */
+/**
+ * Matches a path with a segment that is empty, `.`, `..` or `.git`. Git does not check it out, but a commit can contain
+ * it.
+ */
 const UNSAFE_PATH = /(^|\/)(\.{0,2}|\.git)(\/|$)/i;
 
-/** Turns Git's entries into those of a tree, whose hashes are blob IDs, and reads those blobs when a render needs them. */
+/**
+ * Converts the files that Git lists to the entries of an artifact's tree, and reads their content when a render needs
+ * it. The hash of each entry is its Git blob ID.
+ */
 export class CloneFiles implements AsyncDisposable {
   readonly objects: ObjectReader;
   readonly #submodules = new Map<string, ObjectReader | undefined>();
-  /** The blobs that are not in the main repository. */
+  /**
+   * Functions that read the blobs which the main repository lacks, such as edited files and those of submodules, by
+   * blob ID.
+   */
   readonly #elsewhere = new Map<string, () => Uint8Array | Promise<Uint8Array>>();
-  /** For the path of a missing blob. */
+  /** The results of `buildEntries`, which are kept so that an error can name the path of a missing blob. */
   readonly #built: TreeEntry[][] = [];
   readonly #listings = new Map<string, GitEntry[]>();
 
-  /** @param repair what to do about a missing blob */
+  /** @param repair the advice that ends the error message about a missing blob */
   constructor(private readonly git: Checkout, private readonly repair: string) {
     this.objects = new ObjectReader(git);
   }

@@ -7,13 +7,17 @@ export interface Comparison {
   head: { subject: string; author: string };
   /** The remote's default branch, and the branch that `--base` names, if they are known. */
   branches: string[];
-  /** The main remote, if there is one. */
+  /** The name of the main remote: the one that `--base` names, or else `origin`, or else the first one. */
   remote: string | undefined;
 }
 
 const USUAL_BRANCHES = ["main", "master"];
 
-/** @param named the value of `--base` @throws Error */
+/**
+ * Finds the base commit, which is the merge base of HEAD and either `--base` or the default branch.
+ * @param named the value of `--base`
+ * @throws Error if the clone lacks a commit or a branch that is needed
+ */
 export async function findBase(git: Checkout, named: string | undefined): Promise<Comparison> {
   const [shallow, headCommit, remotes] = await Promise.all([
     git.read("rev-parse", "--is-shallow-repository"),
@@ -51,7 +55,8 @@ export async function findBase(git: Checkout, named: string | undefined): Promis
       : `Correct it, or run "${fetch}"${isBareName ? ` and, for a branch, pass "--base ${remote}/${ref}"` : ""}`;
     throw new Error(`Cannot find --base ${JSON.stringify(ref)}: the clone has no such commit. ${fix}`);
   }
-  // A branch may have moved on, and its newer commits would look like changes that the working tree reverts.
+  // Prefer the merge base to the branch's tip. Newer commits on the branch would look like changes that the working
+  // tree reverts.
   const isExact = parents.includes(tip) || (/^[0-9a-f]{7,}$/.test(ref) && tip.startsWith(ref));
   const baseCommit = await git.read("merge-base", tip, headCommit).catch(() => isShallow && isExact ? tip : undefined);
   git.signal.throwIfAborted();
@@ -76,7 +81,10 @@ export async function findCommit(git: Checkout, ref: string): Promise<string | u
   return /^[0-9a-f]+$/.test(id) ? id : undefined;
 }
 
-/** A CI checkout has no `origin/HEAD`. Its default branch is known if only one has a usual name. */
+/**
+ * Returns the ref of the default branch. A CI checkout has no `origin/HEAD`, so the fallback is `main` or `master`, if
+ * exactly one of them exists.
+ */
 async function findDefaultRef(git: Checkout, remote: string | undefined): Promise<string | undefined> {
   const prefix = remote ? `refs/remotes/${remote}/` : "refs/heads/";
   const usual = USUAL_BRANCHES.map((name) => prefix + name);
@@ -86,7 +94,10 @@ async function findDefaultRef(git: Checkout, remote: string | undefined): Promis
   return refs.get(`${prefix}HEAD`) || (found.length === 1 ? found[0] : undefined);
 }
 
-/** Unlike `git log`, this shows the parents in a shallow clone, and never runs a program to verify a signature. */
+/**
+ * Reads the parents, subject and author of a commit with `git cat-file`. Unlike `git log`, that shows the parents in a
+ * shallow clone, and never runs a program to verify a signature.
+ */
 async function readCommit(git: Checkout, id: string): Promise<{ parents: string[]; head: Comparison["head"] }> {
   const [header = "", message = ""] = (await git.read("cat-file", "commit", id)).split("\n\n");
   const clean = (text = ""): string => text.replace(/\p{Cc}+/gu, " ").slice(0, 120).toWellFormed();

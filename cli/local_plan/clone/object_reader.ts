@@ -23,7 +23,7 @@ export class ObjectReader implements AsyncDisposable {
       const { child, output } = this.#batch ??= this.#start();
       child.stdin.write(`${id}\n`);
       const data = await output.next(defaultLimits.fileBytes);
-      // In a partial clone, git exits at a missing object.
+      // In a partial clone, git exits when an object is missing, so the next read must start a new process.
       if (data === undefined) await this.#stop();
       this.git.signal.throwIfAborted();
       return data;

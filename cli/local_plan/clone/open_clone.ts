@@ -14,14 +14,18 @@ export interface Clone {
   promisor: string | undefined;
 }
 
-/** Removes the clone from the PATH of this process. @throws Error if the folder is not in a clone */
+/**
+ * Opens the clone that contains `folder`. It also removes the clone's folders from the PATH of this process, so that no
+ * program from the repository can run.
+ * @throws Error if the folder is not in a clone
+ */
 export async function openClone(folder: string, signal: AbortSignal): Promise<Clone> {
   const root = findRoot(folder);
-  // This also covers the git of a download, and Docker's credential helpers.
+  // Changing the PATH of the whole process also protects the git that downloads run, and Docker's credential helpers.
   process.env["PATH"] = listTrustedFolders(root).join(delimiter);
   const env = {
     GIT_NO_LAZY_FETCH: "1",
-    // An older git ignores the variable above.
+    // An older git ignores GIT_NO_LAZY_FETCH, so forbid every protocol too.
     GIT_ALLOW_PROTOCOL: "none",
     GIT_NO_REPLACE_OBJECTS: "1",
   };
@@ -33,7 +37,7 @@ export async function openClone(folder: string, signal: AbortSignal): Promise<Cl
   const overrides = [...filters].flatMap((name) =>
     ["clean", "process", "required"].map((key) => `filter.${name}.${key}`)
   );
-  // The user's own variables may hold `safe.directory`.
+  // Append to the user's own GIT_CONFIG_* variables instead of replacing them, because they may set `safe.directory`.
   const first = Number(process.env["GIT_CONFIG_COUNT"] ?? 0);
   Object.assign(
     env,
@@ -43,7 +47,10 @@ export async function openClone(folder: string, signal: AbortSignal): Promise<Cl
   return { git, filters, promisor: findNames(/^remote\.(.+)\.promisor$/)[0] };
 }
 
-/** Returns undefined if the submodule is not checked out. Only its objects may be read, because its filters are on. */
+/**
+ * Opens a submodule, or returns undefined if it is not checked out. Callers may only read its Git objects and not its
+ * working tree, because its filters are not turned off.
+ */
 export function openSubmodule({ root, signal, env }: Checkout, path: string): Checkout | undefined {
   const folder = join(root, path);
   // A symlink may have replaced the submodule.
@@ -51,7 +58,11 @@ export function openSubmodule({ root, signal, env }: Checkout, path: string): Ch
   return new Checkout(folder, signal, { ...env, GIT_DIR: join(folder, ".git") });
 }
 
-/** Git's own search would accept a committed bare repository, with its configuration. It never checks out a `.git`. */
+/**
+ * Returns the nearest folder at or above `folder` that contains `.git`. Git's own search is unsafe, because it would
+ * accept a bare repository that someone has committed, and use its configuration. A commit cannot supply a `.git`,
+ * because Git never checks one out.
+ */
 function findRoot(folder: string): string {
   for (let at = resolve(unlessThrown(Error, () => realpathSync(folder)) ?? "/");; at = dirname(at)) {
     if (existsSync(join(at, ".git"))) return at;

@@ -1,4 +1,8 @@
-/** Finds what `git add --all` would change in the index, without running it: it writes objects and runs filters. @module */
+/**
+ * Finds what `git add --all` would change in the index. It does not run that command, which writes objects and runs
+ * filters.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { createReadStream, lstatSync, readFileSync, readlinkSync } from "node:fs";
@@ -25,14 +29,17 @@ export interface GitEntry {
   mode: string;
   id: string;
   path: string;
-  /** Returns content that is not in the main repository. @throws ArtifactError */
+  /** Returns the entry's content. It is set only if the main repository lacks that content. @throws ArtifactError */
   read?(): Uint8Array | Promise<Uint8Array>;
 }
 
-/** `id` is that of the older side. An untracked file has none. */
+/** A path that may have changed. `id` is its blob ID before the change, and is empty for an untracked file. */
 type Candidate = GitEntry & { newId?: string };
 
-/** Returns the entry of each path that may differ from the commit, or undefined if the path is removed. @throws Error */
+/**
+ * Maps each path that may differ from the commit to its entry in the working tree, or to undefined if it was removed.
+ * @throws Error
+ */
 export async function readWorkingChanges(
   clone: Clone,
   objects: ObjectReader,
@@ -45,7 +52,7 @@ export async function readWorkingChanges(
   const [staged, touched, untracked] = await Promise.all([
     listDifferences(git, "diff-index", "--cached", commit),
     listDifferences(git, "diff-files"),
-    // `convoy run` stores its keys in .convoy.
+    // Leave out .convoy, where `convoy run` stores its keys.
     git.list(["ls-files", "-z", "--others", "--exclude-standard", "--exclude=.convoy/"]),
   ]);
   const changes = new Map<string, GitEntry | undefined>();
@@ -53,7 +60,7 @@ export async function readWorkingChanges(
     changes.set(path, mode === ABSENT ? undefined : { mode, path, id: newId! });
   }
   const files: Candidate[] = [];
-  // A path that ends with a slash is another repository.
+  // Git lists a nested repository with a trailing slash. Skip those.
   const added = untracked.filter((path) => !path.endsWith("/")).map((path) => ({ path, mode: "", id: "" }));
   for (const { mode, id, path } of [...touched, ...added]) {
     const file = join(git.root, path);
@@ -74,7 +81,7 @@ export async function readWorkingChanges(
 }
 
 async function listDifferences(git: Checkout, command: string, ...args: string[]): Promise<Candidate[]> {
-  // With "dirty", git does not run in a submodule, whose filters are on.
+  // `--ignore-submodules=dirty` keeps git from running inside a submodule, whose filters are not turned off.
   const text = await git.read(command, "-z", "--no-renames", "--ignore-submodules=dirty", ...args, "--");
   const rows = [...text.matchAll(/:\d+ (\d+) (\w+) (\w+) (\w+)\0([^\0]+)\0/g)];
   const unmerged = rows.filter((row) => row[4] === "U").map((row) => row[5]!);
@@ -96,7 +103,8 @@ async function readFiles(clone: Clone, objects: ObjectReader, files: Candidate[]
     const { size, mtimeMs } = lstatSync(join(git.root, file.path));
     const filter = filters.get(file.path);
     if (filter !== undefined) {
-      // Git distrusts the time of a file that is as new as the index, and compares it without the filter.
+      // Git may list an unchanged file: if the file is as new as the index, Git compares its content, and the filter is
+      // turned off. So compare the time and the size with those in the index.
       const isUntouched = stamps!.get(file.path) === `${Math.floor(mtimeMs)} ${size}`;
       entries.push(isUntouched ? file : await readFilteredFile(git, file, filter, commit));
     } else if (size > defaultLimits.fileBytes && !file.id) {
@@ -113,7 +121,10 @@ async function readFiles(clone: Clone, objects: ObjectReader, files: Candidate[]
   return entries;
 }
 
-/** @param id the hash of the content after Git's own conversions */
+/**
+ * Returns the entry of an edited file, with the content that `git add` would store.
+ * @param id the hash of the content after Git's own conversions, such as that of line endings
+ */
 async function readEditedFile(objects: ObjectReader, file: Candidate, id: string): Promise<GitEntry> {
   const diskPath = join(objects.git.root, file.path);
   const { size } = lstatSync(diskPath);
@@ -134,7 +145,7 @@ async function readFilteredFile(git: Checkout, file: Candidate, filter: string, 
   }
   const diskPath = join(git.root, file.path);
   const { size } = lstatSync(diskPath);
-  // Git LFS stores these as they are.
+  // Git LFS stores an empty file or an existing pointer unchanged.
   const small = size < 1024 && readFileSync(diskPath);
   if (small && (size === 0 || isLfsPointer(small))) return withContent(file, small, commit);
   const hash = createHash("sha256");
@@ -143,7 +154,7 @@ async function readFilteredFile(git: Checkout, file: Candidate, filter: string, 
   return withContent(file, Buffer.from(pointer), commit);
 }
 
-/** Returns the filter of each file that has a configured one. */
+/** Maps the path of each file to the name of its Git filter. Files without a configured filter are left out. */
 async function readFilters({ git, filters }: Clone, files: readonly Candidate[]): Promise<Map<string, string>> {
   if (filters.size === 0 || files.length === 0) return new Map();
   const output = await git.run(["check-attr", "-z", "--stdin", "filter"], files.map(({ path }) => path).join("\0"));
@@ -164,7 +175,10 @@ function withContent(file: Candidate, data: Uint8Array, anyId: string): GitEntry
   return { ...file, id: hashBlob(data, anyId), read: () => data };
 }
 
-/** The content may be plaintext that Git would store encrypted, so only the applications that read it are not checked. */
+/**
+ * Returns an entry whose `read` throws. The file on disk may be plaintext that Git would store encrypted, so it is not
+ * used. The plan goes on, and only the applications that read the file are not checked.
+ */
 function withoutContent(file: Candidate, id: string, cause: string): GitEntry {
   const message = `Cannot read the modified file "${file.path}": ${cause}. Run "git add ${quoteForShell(file.path)}"`;
   return {
@@ -176,7 +190,10 @@ function withoutContent(file: Candidate, id: string, cause: string): GitEntry {
   };
 }
 
-/** @param anyId an object ID of the repository, whose length shows its hash function */
+/**
+ * Returns the ID that Git gives a blob with this content.
+ * @param anyId any object ID of the repository. Its length shows whether the repository uses SHA-1 or SHA-256
+ */
 function hashBlob(data: Uint8Array, anyId: string): string {
   return createHash(anyId.length === 40 ? "sha1" : "sha256").update(`blob ${data.length}\0`).update(data).digest("hex");
 }

@@ -1,4 +1,8 @@
-/** Finds the files, overlays and charts that are applied to Argo CD from outside, and groups them by cluster. @module */
+/**
+ * Finds the entry points of Argo CD, which are the files, overlays and charts that someone applies by hand, and groups
+ * them by cluster.
+ * @module
+ */
 import { posix } from "node:path";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { asStrings, getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
@@ -23,31 +27,38 @@ const DESTINATION = /^ {2}destination:\n(?: {4}.*\n)*? {4}namespace: *["']?([a-z
 const TEMPLATE_NAME = /^kind: Application\w*\s+metadata:\n(?:[ {].*\n)*? {2}name: *["']?(.*?)["']?\s*$/gm;
 
 interface Start {
-  /** The file, the overlay's folder, the chart's folder or its values file. */
+  /** The path of the entry point: a file, an overlay's folder, a chart's folder or a chart's values file. */
   path: string;
-  /** The nodes of the graph that it applies. */
+  /** The nodes of the ArgoGraph that the entry point applies directly. */
   nodes: string[];
-  /** The source of an Application that stands for `kubectl apply` or `helm install`. */
+  /**
+   * The `spec.source` of the generated Application that stands for `kubectl apply` or `helm install` of the entry
+   * point.
+   */
   source?: JsonObject;
-  /** Objects that need no such Application, because they apply themselves or are not in Git. */
+  /** Objects that are used instead of a generated Application, because they apply themselves or are not in Git. */
   objects?: JsonObject[];
-  /** The namespace of the release, for a chart. */
+  /** For a chart, the namespace of its Helm release. */
   target?: string | undefined;
 }
 
 interface Side extends Start {
-  /** All nodes that it applies or leads to. */
+  /** All nodes that the entry point applies, directly or through its Applications. */
   reached: Set<string>;
   /** The objects of those nodes, as they are written. */
   written: JsonObject[];
-  /** One cluster cannot have two entry points with the same key. */
+  /**
+   * Identifies the Applications and ApplicationSets that it reaches, mostly by kind and name. Two entry points that
+   * share a key must belong to different clusters.
+   */
   keys: Set<string>;
 }
 
 type Pair = { path: string } & Partial<Sides<Side>>;
 
 /**
- * @param given the objects that are not in Git
+ * Returns one installation of Argo CD for each cluster that the repository has entry points for.
+ * @param given the objects of `--with`, which are not in Git
  * @param mentioned the paths that the change edits or the user selects
  */
 export function findArgoCd(
@@ -103,7 +114,10 @@ export function findArgoCd(
   });
 }
 
-/** A change that breaks an entry point, or removes an application from it, must not create new ones below. */
+/**
+ * Pairs the entry points of the base commit with those of the working tree. If the change breaks an entry point or
+ * removes an application from it, the files that it no longer reaches do not become new entry points.
+ */
 function pairStarts(graphs: Sides<ArgoGraph>, given: readonly Start[], isWanted: (overlay: string) => boolean): Pair[] {
   const [base, merged] = SIDES.map((side) => selectOutermost(graphs[side], given, isWanted)) as [Side[], Side[]];
   const pairs = new Map<string, Pair>(base.map((side) => [side.path, { path: side.path, base: side }]));
@@ -170,7 +184,7 @@ function describe(graph: ArgoGraph, start: Start): Side {
   for (const node of reached) {
     for (const { text } of graph.charts.get(node) ?? []) {
       keys.add(node);
-      // A name that is only a parameter can equal any other such name.
+      // Replace template expressions with `*`, so a name that is only a parameter equals any other such name.
       for (const [, name] of text.matchAll(TEMPLATE_NAME)) keys.add(`Application ${name!.replace(/\{\{.*\}\}/, "*")}`);
     }
     if (graph.files.get(node)?.isBroken) keys.add(node);
@@ -192,7 +206,10 @@ function isOptional({ repository }: ArgoGraph, overlay: string): boolean {
     kinds.every((kind) => /^(?!App|Secret$|ConfigMap$)\w+$/.test(kind));
 }
 
-/** Whether a kustomization above it selects among applications, and omits this one. */
+/**
+ * Whether an entry point is disabled: a kustomization in a folder above it lists other applications, but omits this
+ * one.
+ */
 function isUnlisted(graph: ArgoGraph, { path, reached, keys }: Side): boolean {
   return keys.size > 0 &&
     [...graph.overlays].some(([folder, nodes]) =>
@@ -228,7 +245,10 @@ function listEnvironments(graph: ArgoGraph, chart: Side): Side[] {
   }));
 }
 
-/** Starts with the Application that applies the entry point itself, if there is one. */
+/**
+ * Makes the Application that applies the entry point's own path the starting object, if there is one. No Application
+ * has to be generated then.
+ */
 function preferOwn(graph: ArgoGraph, side: Side): Side {
   const own = side.written.find((object) =>
     object.kind === "Application" && graph.listRendered(object).includes(side.path)
@@ -236,7 +256,10 @@ function preferOwn(graph: ArgoGraph, side: Side): Side {
   return own && !side.objects ? { ...side, objects: [own] } : side;
 }
 
-/** Entry points share a cluster unless they lead to the same names. The words of their paths then name the clusters. */
+/**
+ * Groups entry points by cluster. Two of them share a cluster unless they lead to Applications with the same name. In
+ * that case, each cluster is named after the words that distinguish its path, such as `prod`.
+ */
 function groupByCluster(pairs: readonly Pair[]): Map<string, Pair[]> {
   const holders = new Map<string, Pair[]>();
   const listKeys = (pair: Pair): string[] =>
@@ -269,7 +292,10 @@ function findGroup(names: Iterable<string>, path: string): string | undefined {
     .sort((a, b) => b.length - a.length)[0];
 }
 
-/** @param taken the names of the installation's objects, to which it adds */
+/**
+ * Builds an entry point, and generates an Application for it if it has no objects of its own.
+ * @param taken the object names that the installation already uses. The function adds the name that it chooses
+ */
 function createEntryPoint(pair: Pair, namespace: string, taken: Set<string>): EntryPoint {
   const first = (pair.base ?? pair.merged)!;
   const { path } = first.source ?? {};
@@ -285,7 +311,7 @@ function createEntryPoint(pair: Pair, namespace: string, taken: Set<string>): En
         project: "default",
         source: { repoURL: CLONE_URL, targetRevision: CLONE_BRANCH, ...source },
         destination: { server: IN_CLUSTER.server, namespace: target },
-        // The plan shows what happens if the objects that leave Git are deleted.
+        // Turn on pruning, so that the plan shows the objects that are removed from Git as deletions.
         syncPolicy: { automated: { prune: true, allowEmpty: true } },
       },
     }];

@@ -1,4 +1,8 @@
-/** Estimates from the text of one commit which files with Argo CD's objects lead to which others. @module */
+/**
+ * Estimates which of Argo CD's manifests deploy which others, such as the children of an app of apps. It reads the text
+ * of one commit, and renders nothing.
+ * @module
+ */
 import { posix } from "node:path";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { getField, getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
@@ -17,7 +21,10 @@ const LOCAL = /^in-cluster$|kubernetes\.default\.svc|\{\{/;
 const ACTION = /\{\{.*?\}\}/g;
 const GIT_URL = /\.git$|^(git@|ssh:)|^https:\/\/(www\.)?(github|gitlab|bitbucket|codeberg)\.\w+\/[^/]+\/|\/_git\//;
 
-/** A node is a file with objects, or a chart whose templates have some. */
+/**
+ * A graph of what deploys what. A node is the path of a file with Argo CD's objects, or of a chart whose templates have
+ * some.
+ */
 export class ArgoGraph {
   readonly files = new Map<string, TextFile>();
   /** The templates with Applications, by the folder of their chart. */
@@ -44,7 +51,7 @@ export class ArgoGraph {
     return this.files.get(node)?.objects.filter(isArgoObject) ?? [];
   }
 
-  /** Returns the nodes that the Applications of these nodes lead to. */
+  /** Returns the nodes that the Applications in `nodes` deploy, directly or through other Applications. */
   listBelow(nodes: Iterable<string>): Set<string> {
     const below = new Set([...nodes].flatMap((node) => this.#listChildren(node)));
     for (const node of below) this.#listChildren(node).forEach((child) => below.add(child));
@@ -54,7 +61,7 @@ export class ArgoGraph {
   /** Returns the nodes and overlays that the sources of an Application or ApplicationSet render. */
   listRendered(object: JsonObject): string[] {
     const spec = getObject(object, "spec", ...object.kind === "ApplicationSet" ? ["template", "spec"] : []);
-    // The objects for another cluster belong to the Argo CD there.
+    // Skip an Application that deploys to another cluster, because its objects belong to the Argo CD there.
     const { server, name } = getObject(spec, "destination");
     if (!LOCAL.test(String(server ?? name ?? IN_CLUSTER.name))) return [];
     return [getObject(spec, "source"), ...getItems(spec, "sources")].flatMap((source) => {
@@ -79,7 +86,10 @@ export class ArgoGraph {
     });
   }
 
-  /** Returns the namespace of a chart's Applications, if its templates or a value that they name have it. */
+  /**
+   * Returns the namespace of a chart's Applications, if the templates state it literally or take it from a value that
+   * is set.
+   */
   findNamespace(chart: string): string | undefined {
     const values = this.#listValuesTexts(chart).join("\n");
     return this.charts.get(chart)?.flatMap(({ text }) => {
@@ -116,7 +126,10 @@ export class ArgoGraph {
       .map((path) => this.repository.texts.get(posix.join(chart, path))?.text ?? "");
   }
 
-  /** Returns the folders that a path stands for. One that starts with a parameter takes it from `listPrefixes`. */
+  /**
+   * Returns the folders that a source's path can mean. A template parameter matches like `*`, except at the start of
+   * the path, where it stands for each result of `listPrefixes`.
+   */
   #match(path: string, listPrefixes: () => string[]): string[] {
     const glob = path.replace(ACTION, "*");
     if (!glob.includes("*")) return [toSourcePath(path)];
@@ -161,7 +174,10 @@ export function listUses(objects: readonly JsonObject[]): Use[] {
   });
 }
 
-/** Returns the patterns of a set's Git generators, and the values of its lists. */
+/**
+ * Returns the folders that an ApplicationSet may use as paths: the patterns of its Git generators, and the values of
+ * its list generators.
+ */
 function listGeneratedFolders(value: JsonValue | undefined): string[] {
   if (Array.isArray(value)) return value.flatMap(listGeneratedFolders);
   if (!isObject(value)) return [];
@@ -173,7 +189,9 @@ function listGeneratedFolders(value: JsonValue | undefined): string[] {
   ];
 }
 
-/** Returns the values of a key in text that need not be YAML. */
+/**
+ * Returns the value of each `key: value` line. It also works on text that is not valid YAML, such as a Helm template.
+ */
 function readLines(text: string, key: string): string[] {
   return [...text.matchAll(new RegExp(`^[ \\t-]*${key}:[ \\t]*(\\S.*)`, "gm"))]
     .map(([, value]) => value!.replace(/\s+#.*/, "").trim().replace(/^["']|["']$/g, ""));

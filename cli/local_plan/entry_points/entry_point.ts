@@ -1,4 +1,4 @@
-/** What the searches for both tools return. @module */
+/** The types and helpers that the searches for the entry points of Argo CD and of Flux share. @module */
 import type { ConvertSettings } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Use } from "../../follow/entry.ts";
@@ -8,7 +8,7 @@ export type Sides<T> = Record<typeof SIDES[number], T>;
 
 /** Something that a person or a script applies to a cluster, and from which the tool finds the rest. */
 export interface EntryPoint {
-  /** The files and folders that define it. The first one describes it. */
+  /** The files and folders that define the entry point. Messages name the first one. */
   paths: string[];
   /** The names of its objects. */
   names: string[];
@@ -23,7 +23,7 @@ export interface Applier {
   cluster: string;
   name: string;
   path: string;
-  /** Whether it is a chart whose Applications get values that are not in Git. */
+  /** Whether `path` is a chart whose Applications get values that are not in Git. */
   lacksValues: boolean;
 }
 
@@ -34,17 +34,17 @@ export interface Installation {
   entryPoints: EntryPoint[];
   /** The generated Applications of its entry points and settings, and what each applies. */
   appliers?: Omit<Applier, "cluster">[];
-  /** The objects that it needs with any selection of entry points. */
+  /** The objects that the conversion needs whichever entry points are selected, such as cluster Secrets and sources. */
   settings: Partial<Sides<JsonObject[]>>;
-  /** Where its objects read Git repositories. */
+  /** The URL, path and revision of each Git source that the installation's objects read. */
   uses: Use[];
   /** The source from which Flux was bootstrapped. */
   sync?: Use | undefined;
 }
 
-/** The address in generated objects. It always means the clone, and is never contacted. */
+/** The repository URL in the objects that a local plan generates. It always means the clone, and is never contacted. */
 export const CLONE_URL = "https://clone.invalid/repository";
-/** The branch in generated objects. It always means the compared commits. */
+/** The branch in the objects that a local plan generates. It always means the base commit or the working tree. */
 export const CLONE_BRANCH = "convoy-local-plan";
 
 /** Returns the words of a path that tell it from the others, such as `prod` for `envs/prod/root.yaml`. */

@@ -1,4 +1,7 @@
-/** Finds the folders from which Flux starts, in the files of two commits. @module */
+/**
+ * Finds the entry points of Flux, such as the folder of `flux bootstrap`, in the base commit and the working tree.
+ * @module
+ */
 import { posix } from "node:path";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { getField, getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
@@ -15,20 +18,25 @@ const KUSTOMIZATION = /\bapiVersion"?:\s*["']?kustomize\.toolkit\.fluxcd\.io\//;
 const SOURCE = matchKinds("GitRepository|OCIRepository|HelmRepository|Bucket");
 const INSTALLATION = /^(.+\/)flux-system\/gotk-(sync|components)\.yaml$/;
 const SYNC = /\bsync"?:\s/;
-/** A folder that the clusters next to it include. */
+/**
+ * Matches a folder that is not a cluster itself, but is included by the clusters next to it, such as `clusters/base`.
+ */
 const SHARED = /(^|\/)(bases?|common|shared|templates?|_[^/]*)(\/|$)/;
 
 interface Start {
   /** The file that declares the entry point, or else its folder. */
   origin: string;
   folder: string;
-  /** The first one is the Kustomization. */
+  /** The objects that start Flux at this entry point. The first one is the Kustomization. */
   objects: JsonObject[];
   /** The folder from which its OCI artifact is built, to which the paths of its Kustomizations are relative. */
   prefix?: string;
 }
 
-/** @param given the objects that are not in Git */
+/**
+ * Returns one installation of Flux for each entry point of the base commit or the working tree.
+ * @param given the objects of `--with`, which are not in Git
+ */
 export async function findFlux(sides: Sides<Repository>, given: readonly InputObject[]): Promise<Installation[]> {
   const givenStarts = await listGivenStarts(sides.base, given);
   const [base, merged] = [await listStarts(sides.base, givenStarts), await listStarts(sides.merged, givenStarts)];
@@ -40,7 +48,7 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
     // An entry point that the change breaks still exists on its cluster.
     return { base: start, merged: same ?? (sides.merged.has(start.folder) ? start : undefined) };
   });
-  // The folders below a broken or removed entry point are no new clusters.
+  // If the change breaks or removes an entry point, the folders below it must not count as new clusters.
   const known = base.flatMap((start) => [...listReached(sides.base, start)]);
   for (const start of added) {
     if (start.origin !== start.folder || !known.some((path) => contains(start.folder, path))) {
@@ -54,7 +62,8 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
   return pairs.map((pair): Installation => {
     const [side, start] = pair.base ? ["base" as const, pair.base] : ["merged" as const, pair.merged!];
     const own = [...external, ...start.objects];
-    // The change cannot add to these, so a source that it removes or misspells is missing.
+    // Take these sources from the base if it has the entry point. A source that the change removes or misspells is then
+    // reported as missing, instead of being assumed to exist.
     const sources = listOutsideSources(sides[side], start, own, pairs.flatMap((other) => other[side] ?? []));
     const applied = listObjects(sides.merged, listReached(sides.merged, pair.merged ?? start), isGitUser);
     const [sync] = flux.listDeployers(own).find(({ object }) => object === start.objects[0])?.uses ?? [];
@@ -74,7 +83,10 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
   });
 }
 
-/** A Kustomization of the same name as an earlier one is that of another cluster. */
+/**
+ * Returns the entry points among the objects of `--with`. A Kustomization with the same name as an earlier one starts
+ * the entry point of another cluster.
+ */
 async function listGivenStarts(repository: Repository, given: readonly InputObject[]): Promise<Start[]> {
   const starts: Start[] = [];
   for (const { object, location } of given) {
@@ -104,7 +116,7 @@ async function listStarts(repository: Repository, given: readonly Start[]): Prom
     .map((start) => withPrefix(repository, start)).filter((start) => hasFolder(repository, start));
   const isCertain = ({ origin, objects: [first] }: Start): boolean =>
     getNamespacedName(first!).name === FLUX_NAMESPACE || !files.some(({ path }) => path === origin);
-  // A template of a repository has an empty gotk-sync.yaml.
+  // Find clusters by their flux-system folder too, because a repository template has an empty gotk-sync.yaml.
   const prepared = [...repository.texts.keys()].flatMap((path) => INSTALLATION.exec(path)?.[1]?.slice(0, -1) ?? []);
   const isActive = createActivityTest([...declared.map(({ origin }) => origin), ...files.map(({ path }) => path)]);
   declared.filter((start) => isCertain(start) && isActive(start.origin)).forEach(add);
@@ -151,12 +163,15 @@ async function listStarts(repository: Repository, given: readonly Start[]): Prom
   return starts;
 }
 
-/** Returns the Kustomizations of a file that `flux bootstrap` creates, or that apply themselves. */
+/**
+ * Returns the entry points in a file: the Kustomization that `flux bootstrap` creates, and any that applies its own
+ * file.
+ */
 function listBootstraps(repository: Repository, file: TextFile): Start[] {
   return file.objects.filter(isKustomization).flatMap((object) => {
     const folder = readFolder(object);
     const source = getString(object, "spec", "sourceRef", "name");
-    // The path of any source can be its root.
+    // A Kustomization with the root path may read another repository, so it counts only if its source is flux-system.
     const appliesItself = (): boolean =>
       (folder !== "" || source === FLUX_NAMESPACE) && listApplied(repository, folder).includes(file.path);
     const isFirst = getNamespacedName(object).name === FLUX_NAMESPACE || appliesItself();
@@ -169,7 +184,9 @@ function listBootstraps(repository: Repository, file: TextFile): Start[] {
   });
 }
 
-/** Finds the FluxInstances, and the values of the chart that creates one. */
+/**
+ * Returns the entry points that a FluxInstance declares, or the values of the Helm chart that creates a FluxInstance.
+ */
 async function listSyncs(repository: Repository): Promise<Start[]> {
   const starts: Start[] = [];
   for (const file of repository.search(SYNC, /FluxInstance|\binstance"?:/)) {
@@ -194,7 +211,10 @@ function isArtifact({ objects: [first] }: Start): boolean {
   return getString(first, "spec", "sourceRef", "kind") === "OCIRepository";
 }
 
-/** An OCI artifact is often built from a subfolder. As in the conversion, the shallowest one counts. */
+/**
+ * Locates the folder of an entry point that reads an OCI artifact, because an artifact is often built from a subfolder
+ * of the repository. As in the conversion, the shallowest matching subfolder is used.
+ */
 function withPrefix(repository: Repository, start: Start): Start {
   if (!isArtifact(start) || repository.has(start.folder)) return start;
   const [prefix] = [...repository.texts.keys()].filter((path) => path.includes(`/${start.folder}/`))
@@ -203,13 +223,19 @@ function withPrefix(repository: Repository, start: Start): Start {
   return prefix ? { ...start, prefix, folder: `${prefix}/${start.folder}` } : start;
 }
 
-/** A missing folder usually is one of another repository. For the file of `flux bootstrap`, it is an error to report. */
+/**
+ * Whether to keep an entry point, judging by its folder. A missing folder usually belongs to another repository. The
+ * gotk-sync.yaml of `flux bootstrap` is kept even then, so that the plan reports the error.
+ */
 function hasFolder(repository: Repository, { origin, folder }: Start): boolean {
   return repository.has(folder) ||
     (origin.endsWith("/gotk-sync.yaml") && !folder.includes("${") && !SHARED.test(origin));
 }
 
-/** Splits a folder such as `clusters/prod` whose subfolders are the clusters. */
+/**
+ * Returns the cluster folders in a folder such as `clusters/prod`. That is the folder itself, unless its subfolders
+ * define the same objects and so must be separate clusters.
+ */
 function divide(repository: Repository, folder: string, manifests: readonly TextFile[]): string[] {
   const files = manifests.filter(({ path }) => contains(folder, path));
   if (repository.findKustomization(folder) || files.some((file) => file.folder === folder)) return [folder];
@@ -237,7 +263,7 @@ function listApplied(repository: Repository, folder: string): string[] {
 
 const reachedPaths = new WeakMap<Repository, Map<string, Set<string>>>();
 
-/** Estimates the files and folders below an entry point, without patches and variables. */
+/** Estimates which files and folders Flux reaches from an entry point. It ignores patches and variable substitution. */
 function listReached(repository: Repository, { objects, prefix = "" }: Start): Set<string> {
   const locate = (object: JsonObject): string => toSourcePath(`${prefix}/${readFolder(object)}`);
   const first = objects.filter(isKustomization).map(locate);
@@ -251,7 +277,7 @@ function listReached(repository: Repository, { objects, prefix = "" }: Start): S
         // With kubeConfig, the Kustomizations in the folder are for the Flux of another cluster.
         const isRemote = getField(object, "spec", "kubeConfig") &&
           listObjects(repository, listApplied(repository, locate(object)), isGitUser).some(isKustomization);
-        // Any repository has the root folder.
+        // Do not follow a path that is the root folder, because the Kustomization may read any other repository.
         if (isKustomization(object) && !isRemote && readFolder(object) !== "") folders.add(locate(object));
         for (const { from } of getItems(object, "spec", "artifacts").flatMap((one) => getItems(one, "copy"))) {
           folders.add(toSourcePath(String(from).replace(/^@[^/]*|\*.*/g, "")));
@@ -262,7 +288,11 @@ function listReached(repository: Repository, { objects, prefix = "" }: Start): S
   });
 }
 
-/** Returns the sources that no entry point applies: those that a file defines once, and those that only the cluster has. */
+/**
+ * Returns the sources that no entry point applies, and that are assumed to be on the cluster. These are the sources
+ * that the other files define exactly once, and a generated GitRepository for each one that is referenced but not
+ * defined.
+ */
 function listOutsideSources(
   repository: Repository,
   start: Start,

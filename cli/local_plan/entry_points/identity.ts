@@ -5,13 +5,14 @@ import { normalizeUrl, type Use } from "../../follow/entry.ts";
 import type { Snapshots } from "../snapshots.ts";
 import { CLONE_URL, type Installation } from "./entry_point.ts";
 
-/** A commit, a tag or a range of versions. */
+/** Matches a revision that is not a branch: a commit, a tag or a range of versions. */
 const PINNED = /^[0-9a-f]{7,64}$|^refs\/|[*^~<>= {$]|\d+\.\d+/;
 const USUAL_BRANCHES = ["main", "master"];
 
 /**
- * Returns the URLs of the clone. In a fork, a mirror or a copy, the objects have another URL than the remotes, and only
- * their paths show it. Another repository can have the same paths, so these count only as far as needed.
+ * Returns the repository URLs in the tool's objects that mean this clone. In a fork, a mirror or a copy, these differ
+ * from the URLs of the remotes, so a URL can also be recognized by the paths that are read from it. Another repository
+ * can have the same paths, so they only count if no URL matches a remote, or if the repository's name matches too.
  */
 export function selectUrls(
   installations: readonly Installation[],
@@ -37,7 +38,10 @@ export function selectUrls(
     .map(({ url }) => url);
 }
 
-/** Returns the revisions that the change moves: the base's branch, or else the first substitute that an object follows. */
+/**
+ * Returns the revisions in the tool's objects that will get the change. That is the base's branch if an object follows
+ * it. The fallbacks are the default branch, `main` and `master`, and the most common branch, in that order.
+ */
 export function selectRevisions(
   uses: readonly Use[],
   branches: Snapshots["branches"],
@@ -55,7 +59,8 @@ export function selectRevisions(
     ...commonest ? [[commonest[0]]] : [],
   ];
   const chosen = choices.find((names) => names.some((name) => followed.includes(name))) ?? expand(defaults);
-  // The default branch of a copy is whichever was checked out. Its original has one of the usual names.
+  // In a copy of a repository, the default branch is whichever was checked out. So also accept `main` and `master`, one
+  // of which the original probably uses.
   const isGuess = chosen.includes("HEAD") && !chosen.some((name) => name !== "HEAD" && followed.includes(name));
   return [...new Set([...chosen, ...isGuess && !USUAL_BRANCHES.includes(chosen[0]!) ? USUAL_BRANCHES : []])];
 }

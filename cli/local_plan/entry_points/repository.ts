@@ -1,4 +1,4 @@
-/** Searches the text of one commit for the objects of Argo CD and Flux. It runs no engine. @module */
+/** Searches the text of one commit for the objects of Argo CD and Flux, without running Helm or Kustomize. @module */
 import { posix } from "node:path";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
@@ -35,7 +35,7 @@ export class TextFile {
   /** Parses the file on first use. A broken file has no objects. */
   get objects(): JsonObject[] {
     if (this.#objects === undefined) {
-      // The CRDs of an installation take longer to parse than all other files.
+      // Skip CRDs, because those of an installation take longer to parse than all other files together.
       const text = this.text.split(/^(?=---)/m).filter((one) => !CRD.test(one)).join("");
       const values = tryParseDocuments(text)?.flatMap((value) => expandLists(value, this.path));
       this.#objects = values?.map(({ value }) => value).filter(isObject) ?? null;
@@ -53,12 +53,15 @@ export class Repository {
 
   private constructor(readonly files: SourceFiles, readonly texts: ReadonlyMap<string, TextFile>) {}
 
-  /** @param other another commit, whose equal files are not read or parsed again */
+  /**
+   * Reads the files that can contain manifests.
+   * @param other another commit that has been read. Files that are equal in it are not read or parsed again
+   */
   static async read(files: SourceFiles, other?: Repository): Promise<Repository> {
     const read = async ({ path, digest }: ManifestFile): Promise<TextFile> => {
       const known = other?.texts.get(path);
       if (digest && known?.digest === digest) return known;
-      // A link can lead out of the repository.
+      // A symlink that leads out of the repository cannot be read, and counts as an empty file.
       const data = await unlessRejected(ArtifactError, files.file(path)!.read());
       return new TextFile(path, (data && tryDecodeText(data)) ?? "", digest);
     };
@@ -89,7 +92,7 @@ export class Repository {
     return [...this.texts.values()].filter(({ path }) => KUSTOMIZATION_NAMES.includes(posix.basename(path)));
   }
 
-  /** Returns the outermost chart that has a file among its templates or subcharts. */
+  /** Returns the folder of the outermost chart that has `path` among its templates or subcharts. */
   findChart(path: string): string | undefined {
     for (const { index } of `/${path}`.matchAll(/\/(?=(templates|charts)\/)/g)) {
       const folder = path.slice(0, Math.max(0, index - 1));
@@ -137,7 +140,7 @@ export function getFolder(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf("/")));
 }
 
-/** Whether a path is a folder or inside it. The root is "". */
+/** Whether `path` is `folder` itself or lies inside it. The repository's root is "". */
 export function contains(folder: string, path: string): boolean {
   return folder === "" || path === folder || path.startsWith(`${folder}/`);
 }

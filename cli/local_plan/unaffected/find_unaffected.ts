@@ -1,9 +1,11 @@
 /**
- * Finds the files that define only Kustomizations and HelmReleases which a change cannot concern. A plan without them has the
- * same result. It skips their folders, and their parent's build has fewer objects, for which Kustomize needs quadratic time.
+ * Finds the files that define only Kustomizations and HelmReleases which a change cannot affect. A plan without these
+ * files has the same result, but is faster: it skips the folders of those objects, and their parent's build has fewer
+ * objects. Kustomize needs quadratic time in the number of objects.
  *
  * An object is affected if the change touches a file of its build, a setting of its parent, or anything that it refers
- * to. It is needed if it is affected, or if one that is needed is its child or refers to one of its objects.
+ * to. An object is needed, and so stays in the plan, if it is affected, if it is the parent of a needed object, or if a
+ * needed object refers to something that it defines.
  * @module
  */
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
@@ -22,7 +24,7 @@ export interface Change {
 /** A Kustomization or HelmRelease as it is written, on either side of the change. */
 interface Node {
   object: JsonObject;
-  /** Unset for an entry point. */
+  /** The file that defines the object. It is unset for an entry point. */
   file: string | undefined;
   scan: FolderScan;
   parents: Node[];
@@ -31,11 +33,12 @@ interface Node {
   uses: Name[];
 }
 
-/** These kinds show the files of a source at other paths. */
+/** Flux kinds that copy the files of a source to other paths, which the scan cannot follow. */
 const INDIRECT_KINDS = ["ArtifactGenerator", "ExternalArtifact"];
 
 /**
- * Returns nothing if only a build can tell where a Kustomization reads its files, or if the change concerns all of them.
+ * Returns the paths of the files that the plan can omit. The list is empty if only a build can tell where a
+ * Kustomization reads its files, or if the change affects all Kustomizations.
  * @param entries the objects of the entry points, which must be the same on both sides
  */
 export async function findUnaffectedFiles(change: Change, entries: readonly JsonObject[]): Promise<string[]> {
@@ -50,7 +53,7 @@ export async function findUnaffectedFiles(change: Change, entries: readonly Json
   return withoutLinks(change.merged, new Set(unneeded));
 }
 
-/** A symlink can show a file under a second path, at which it is needed. */
+/** Returns `paths` without the files that a symlink may show under a second path, where the plan may need them. */
 function withoutLinks(source: SourceFiles, paths: ReadonlySet<string>): string[] {
   const digests = new Set([...paths].map((path) => source.file(path)?.digest));
   const files = findFiles(source, "", (_, digest) => digests.has(digest));
@@ -68,7 +71,7 @@ class Tree {
   readonly #users = new NameIndex<Node>();
   /** The changed files and their folders. */
   readonly #changed: Set<string>;
-  /** The files that are plain on both sides. */
+  /** The files for which `isPlainFile` is true on both sides. */
   readonly #plainFiles = new Set<string>();
 
   constructor(private readonly change: Change) {
@@ -118,7 +121,7 @@ class Tree {
     const mayEditChart = changed.some((path) => !read.has(path) || isInChart(path));
     const files = new Set(changed);
     const affected = new Set(this.nodes.filter(({ object, file, scan }) => {
-      // Such a file changes only the objects in it.
+      // Editing a file that has only Flux children affects those children, and not the parent that applies the file.
       const isChild = (path: string): boolean =>
         this.#plainFiles.has(path) && !scan.settings.has(path) && !getField(object, "spec", "kubeConfig");
       const isTouched = (path: string): boolean =>
@@ -132,7 +135,8 @@ class Tree {
     }));
     const waited = new Set<Node>();
     for (const node of affected) {
-      // What waits for a Kustomization can wait for all that is below it.
+      // An object that waits for a Kustomization may also wait for its descendants, so it is affected if one of them
+      // is.
       const above = [...reach([node], ({ parents }) => parents)].filter((one) => !waited.has(one) && waited.add(one));
       const names = [...node.defines, ...above.map(({ object }) => readName(object))];
       for (const { holder } of names.flatMap((name) => this.#users.find(name))) affected.add(holder);
@@ -145,7 +149,8 @@ class Tree {
     const settings = new Set(this.nodes.flatMap(({ scan }) => [...scan.settings]));
     const seeds = this.nodes
       .filter(({ file, scan }) => scan.isGlobal || !this.#plainFiles.has(file!) || settings.has(file!));
-    // Any chart may render a ConfigMap or Secret of which Git knows nothing.
+    // A ConfigMap or Secret that Git does not define may come from any chart. If a chart is affected, keep their
+    // readers.
     const isUnknown = ({ name }: Name): boolean => this.#definers.find({ kind: undefined, name }).length === 0;
     const readers = this.nodes.filter(({ object, scan }) =>
       scan.data.some((one) => isUnknown(substitute(one, object)))
@@ -153,14 +158,14 @@ class Tree {
     const hasChart = affected.values().some(({ defines }) => defines.some(({ kind }) => kind === "HelmRelease"));
     seeds.push(...hasChart ? reach(readers, ({ children }) => children) : []);
     for (const node of affected) {
-      // Another Kustomization may have a copy of an object.
+      // Also keep any other Kustomization that defines one of the same objects.
       seeds.push(node, ...node.defines.flatMap((name) => this.#definers.find(name)).map(({ holder }) => holder));
     }
     for (const { children } of this.nodes) {
-      // Two equal children break the build of their parent.
+      // Keep children with the same name, because such duplicates break the build of their parent.
       const namesakes = Map.groupBy(children, ({ object }) => stringifyJson(readIdentity(object)));
       seeds.push(...[...namesakes.values()].filter((group) => group.length > 1).flat());
-      // A folder that loses its last Flux object is converted differently.
+      // Keep one unchanged child, because a folder that loses its last Flux object is converted differently.
       const isChanged = ({ file }: Node): boolean => this.#changed.has(file!);
       if (children.some(isChanged)) seeds.push(...children.filter((child) => !isChanged(child)).slice(0, 1));
     }
@@ -174,7 +179,10 @@ class Tree {
   }
 }
 
-/** Whether the Kustomization may have other children than the scan has found, or these may read other files. */
+/**
+ * Whether the scan cannot be trusted for this Kustomization: it may have more children than were found, or they may
+ * read other files.
+ */
 function hidesChildren({ object, scan, children, defines, uses }: Node): boolean {
   return (scan.isOpaque && children.some((child) => isKustomization(child.object))) ||
     stringifyJson(["path", "components"].map((field) => getField(object, "spec", field) ?? null)).includes("${") ||
@@ -185,7 +193,9 @@ function readIdentity(object: JsonObject): unknown[] {
   return ["namespace", "name"].map((field) => getField(object, "metadata", field) ?? null);
 }
 
-/** Replaces the variables that the Kustomization sets inline, which take precedence over all others. */
+/**
+ * Replaces the variables in a name with the Kustomization's `postBuild.substitute`, which overrides all other sources.
+ */
 function substitute({ kind, name }: Name, kustomization: JsonObject): Name {
   const variables = getField(kustomization, "spec", "postBuild", "substitute");
   const replace = (text: string, variable: string): string =>

@@ -19,16 +19,21 @@ const PLAIN_FIELDS = new Set([
 ]);
 const PATCH_FIELDS = ["patches", "patchesStrategicMerge", "patchesJson6902"];
 const GENERATED_KINDS = new Map([["configMapGenerator", "ConfigMap"], ["secretGenerator", "Secret"]]);
-/** The fields of a Flux Kustomization that the scan takes as they are written. */
+/**
+ * The fields of a Flux Kustomization whose values the scan relies on. A patch that changes one makes the scan opaque.
+ */
 const SCANNED_FIELDS = ["path", "components", "namePrefix", "nameSuffix", "kubeConfig", "postBuild/substitute"];
-/** The pointers of a JSON patch that reach one of those, a name, or the source of a chart. */
+/** Matches the JSON patch paths that can change one of `SCANNED_FIELDS`, an object's name, or the source of a chart. */
 const SCANNED_POINTER = new RegExp(
   `^(|/kind|/metadata(/name)?|/spec(/postBuild|/chart(/spec)?|/(${
     SCANNED_FIELDS.join("|")
   }|patches|sourceRef|chartRef|chart/spec/(sourceRef|valuesFiles?))(/.*)?)?)$`,
 );
 
-/** Parses each content once. The result is undefined for a file that is no YAML. */
+/**
+ * Parses YAML files, and caches the result by path and digest. The result is undefined for a file that is not valid
+ * YAML.
+ */
 export class Documents {
   readonly #parsed = new Map<string, Promise<JsonValue[] | undefined>>();
 
@@ -40,21 +45,30 @@ export class Documents {
   }
 }
 
-/** Every list may have too much. None has too little, unless the scan `isOpaque`. */
+/**
+ * What one Kustomization or HelmRelease reads, defines and refers to. Each list may have extra entries, but none misses
+ * an entry unless `isOpaque` is set.
+ */
 export class FolderScan {
   /** The paths that are read or looked for. */
   readonly paths = new Set<string>();
-  /** The folders of which any file can count. */
+  /** The folders without a kustomization, in which Flux would apply any file that is added. */
   readonly listed = new Set<string>();
-  /** The files that are read as anything but a list of resources. */
+  /**
+   * The files that configure the build instead of listing resources, such as kustomizations, patches and generator
+   * inputs.
+   */
   readonly settings = new Set<string>();
-  /** The Kustomizations among the resources, and the HelmReleases of plain files, each with its file. */
+  /**
+   * Maps each child to its file. Children are the Kustomizations among the resources, and the HelmReleases in files for
+   * which `isPlainFile` is true.
+   */
   readonly children = new Map<JsonObject, string>();
   /** The other objects. */
   readonly defines: Name[] = [];
   /** What the spec, the patches and the other Flux objects refer to. */
   readonly uses: Name[] = [];
-  /** The ConfigMaps and Secrets among those, from which a render takes values or variables. */
+  /** The ConfigMaps and Secrets in `uses` from which a render takes values or variables. */
   readonly data: Name[] = [];
   /** Whether the build may rename objects, read further files, or change where its children read theirs. */
   isOpaque = false;
@@ -63,10 +77,10 @@ export class FolderScan {
   /** Whether a chart may come from the repository. */
   hasGitChart = false;
 
-  /** @param object a Kustomization, or a HelmRelease, which has no build */
+  /** @param object the Kustomization or HelmRelease to scan. A HelmRelease has no build, so only its spec is scanned */
   constructor(private readonly documents: Documents, private readonly object: JsonObject) {}
 
-  /** Adds what the files of one side of the change contribute. */
+  /** Scans the files of one side of the change, and adds the findings to the lists. */
   async add(files: SourceFiles): Promise<void> {
     if (!isKustomization(this.object)) return this.#addSpec(this.object, true);
     const spec = isObject(this.object.spec) ? this.object.spec : {};
@@ -169,7 +183,7 @@ export class FolderScan {
     }
   }
 
-  /** Flux refers to an object only through a field `name`. */
+  /** Adds every reference in `value` to `uses`. Flux refers to an object only through a field that is called `name`. */
   #addUses(value: JsonValue | undefined, field = ""): void {
     if (Array.isArray(value)) return value.forEach((item) => this.#addUses(item, field));
     if (!isObject(value)) return;
@@ -191,7 +205,9 @@ export function isKustomization(object: JsonObject): boolean {
   return object.kind === "Kustomization" && isFluxObject(object);
 }
 
-/** Whether a file has only Kustomizations and HelmReleases, without variables that their parent may refuse. */
+/**
+ * Whether a file has only Kustomizations and HelmReleases, and no `${…}` variable that could fail its parent's build.
+ */
 export function isPlainFile(documents: JsonValue[] | undefined): boolean {
   return documents !== undefined && documents.every((one) => isObject(one) && deploys(one) && isFluxObject(one)) &&
     !stringifyJson(documents).includes("${");
@@ -201,7 +217,7 @@ export function readName(object: JsonObject): Name {
   return { kind: String(object.kind), name: String(getField(object, "metadata", "name")) };
 }
 
-/** Yields the folders of a file from the innermost outward, up to and without `root`. */
+/** Yields the folders that contain a file, from the innermost outward. It stops before `root`. */
 export function* listFolders(path: string, root = ""): Iterable<string> {
   for (let at = path.lastIndexOf("/"); at > root.length; at = path.lastIndexOf("/", at - 1)) yield path.slice(0, at);
 }

@@ -1,17 +1,20 @@
-/** The names by which the objects of different Flux Kustomizations can concern each other, as Git spells them. @module */
+/** Matches object names as they are written in Git, to find references between Flux Kustomizations. @module */
 import { removeHashSuffix } from "../../../shared/render/inputs/mod.ts";
 
 export interface Name {
   /** Unset if the name may belong to any kind. */
   kind: string | undefined;
-  /** A variable in it stands for any text. */
+  /** The object's name. A `${…}` variable in it matches any text. */
   name: string;
 }
 
-/** A variable, for a part of a name that is unknown. */
+/** A variable that stands for an unknown part of a name. */
 export const ANY_TEXT = "${}";
 
-/** Finds the holders of the names that may be equal to another. It ignores namespaces, which a build can change. */
+/**
+ * An index of object names, each with the holder that added it. `find` returns the entries that may be equal to a name.
+ * It ignores namespaces, because a build can change them.
+ */
 export class NameIndex<T> {
   readonly #literals = new Map<string, (Name & { holder: T })[]>();
   readonly #patterns: (Name & { holder: T })[] = [];

@@ -132,7 +132,10 @@ export function isDisconnected(application: Application): boolean {
   return application.spec.destination?.[findUnusedDestinationField(application)] === STOPPED_DESTINATION;
 }
 
-/** Whether a part of the stop is in effect, although it should have ended with these settings of automated sync. */
+/**
+ * Whether an Application is still partly stopped: its destination is invalid, or its automated sync is off although
+ * `automated` says that it should be on.
+ */
 export function hasStopLeft(application: Application, automated: Automated | undefined): boolean {
   return isDisconnected(application) || (automated !== undefined && !readAutomated(application));
 }
@@ -142,14 +145,17 @@ export function isRefreshing({ metadata }: Application): boolean {
 }
 
 /**
- * Whether a sync is queued or running. Argo CD works on a sync only while it has this request. The phase is no evidence,
- * because a parent's sync can write an old one over that of a sync that has ended.
+ * Whether a sync is queued or running. Argo CD works on a sync only while the field `operation` is set. The phase in
+ * the status is unreliable, because a parent's sync can overwrite it with an old phase after the sync has ended.
  */
 export function hasOperation({ operation }: Application): boolean {
   return operation !== undefined;
 }
 
-/** Whether the status still has the comparison from before a refresh, as after a parent's sync has written an old copy. */
+/**
+ * Whether the status has no newer comparison than `before`. That can happen despite a refresh, if a parent's sync has
+ * written an old copy of the Application.
+ */
 export function hasOldComparison({ status }: Application, before: Application): boolean {
   return status?.reconciledAt !== undefined && status.reconciledAt <= (before.status?.reconciledAt ?? "");
 }

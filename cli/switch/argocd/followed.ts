@@ -50,8 +50,8 @@ export async function planFollowedStop(
     ...work.notes!,
     ...holds.notes ?? [],
     ...parents.map((parent) =>
-      `With its edit, ${formatTitle(parent)} ignores changes in Git to automated sync and finalizers, also of the ` +
-      "Applications that stay with Argo CD."
+      `Once it is edited for the switch, ${formatTitle(parent)} ignores changes in Git to automated sync and ` +
+      "finalizers, also of the Applications that stay with Argo CD."
     ),
     ...parents.filter((parent) => !isSet(parent) && !readAutomated(parent)).map((parent) =>
       `${formatTitle(parent)} is synced manually, but Convoy deploys a change to a switched child's spec at once.`
@@ -59,7 +59,9 @@ export async function planFollowedStop(
     ...waiting.map((parent) =>
       `The later sync waves of ${formatTitle(parent)} that stay with Argo CD no longer wait for a switched Application.`
     ),
-    ...other ? [`${title} is applied from ${other}. Make that leave it alone, or it may undo the stop.`] : [],
+    ...other
+      ? [`${title} is applied from ${other}. Keep that source from overwriting it, or it may undo the stop.`]
+      : [],
   ];
   const blockers = [
     ...stop.blockers ?? [],
@@ -76,7 +78,8 @@ export async function planFollowedResume(
   context: SwitchContext,
 ): Promise<Part> {
   const { client, family } = installation;
-  // A parent's sync can write the invalid destination again after the record is gone.
+  // A parent's sync can write the invalid destination again after the switch record was removed. Treat that as stopped
+  // too.
   const stored = readRestore(application) ?? (isDisconnected(application) ? { finalizers: [] } : undefined);
   if (!stored || application.metadata.deletionTimestamp) return await planResume(installation, application, context);
   const inGit = context.releases[0]?.release.spec.convertedFrom?.argocd;
@@ -112,7 +115,10 @@ export async function planFollowedResume(
   };
 }
 
-/** A Release follows Git, so it would end a hold that is only on the cluster. The stop of an earlier run is no hold. */
+/**
+ * Refuses the switch if someone has paused the Application on the cluster but not in Git. A Release follows Git, so it
+ * would deploy again. An Application that an earlier run has stopped does not count.
+ */
 function checkHolds(application: Application, { releases }: SwitchContext): Part {
   const spec = releases[0]?.release.spec;
   if (!spec?.observeOnly || spec.suspend || readRestore(application)) return {};
@@ -125,11 +131,13 @@ function checkHolds(application: Application, { releases }: SwitchContext): Part
   if (!inGit) return {};
   if (!live) {
     const cause = `Automated sync of ${title} is off on the cluster but on in Git`;
-    const fix = "Turn it on on the cluster, or remove spec.syncPolicy.automated in Git";
+    const fix = "Enable it on the cluster, or remove spec.syncPolicy.automated in Git";
     return { blockers: [`${cause}, so Convoy would deploy it. ${fix}.`] };
   }
   const off = (["prune", "selfHeal"] as const).filter((key) => inGit[key] && !live[key]).join(" and ");
-  return { notes: off ? [`${title} has ${off} off on the cluster but on in Git, which Convoy follows.`] : [] };
+  return {
+    notes: off ? [`${title} has ${off} off on the cluster but on in Git. Convoy uses the setting in Git.`] : [],
+  };
 }
 
 /** Only a render shows that a source in another repository, or at a tag, has Applications. */

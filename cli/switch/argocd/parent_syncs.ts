@@ -1,6 +1,6 @@
 /**
- * A parent's sync copies the ignored fields of a child when it starts, and writes them seconds later. If a stop is reverted
- * in between, the sync brings it back.
+ * Waits for the running syncs of an Application's parents. A parent's sync copies the ignored fields of a child when it
+ * starts, and writes them seconds later. If the child is resumed in between, that write stops it again.
  * @module
  */
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
@@ -10,8 +10,9 @@ import type { Installation } from "./installation.ts";
 import { findParents } from "./parents.ts";
 
 /**
- * Returns a check that names a sync which was running at its first call, and may still write the child.
- * @param limitMs ends the wait for a sync that is stuck in an earlier wave, and will read the child again
+ * Returns a function to poll. It names a parent whose sync was running at the first call and may still write the child,
+ * or returns undefined if there is none.
+ * @param limitMs the longest wait. A sync that takes longer is stuck in an earlier wave, and will read the child again
  */
 export function watchParentSyncs(
   installation: Installation,

@@ -93,7 +93,8 @@ export function compare(
       }
       if (isRefreshing(application)) return { pending: NO_REFRESH };
       const risk = findRisk(installation, application, context, wanted);
-      // A parent's sync has written the invalid destination again, or the error that it caused.
+      // If a parent's sync has restored the invalid destination or the error that it caused, request the comparison
+      // again.
       const isOwnError = isDisconnected(application) || risk?.includes(STOPPED_DESTINATION);
       if (risk && !isOwnError) {
         if (readRestore(application) && !hasOperation(application)) {
@@ -148,7 +149,7 @@ function findRisk(
   return `A sync of ${title} would create the Applications ${
     formatNames(removed)
   }, whose objects a Release may manage. ` +
-    "Remove them from its source, or return them first";
+    "Remove them from its source, or return them first with --back";
 }
 
 export function restoreSettings(
@@ -183,7 +184,8 @@ export function restoreSettings(
       }
       if (isRefreshing(application)) return { pending: NO_REFRESH };
       if (pending) return { pending };
-      // After the refresh, a new sync of a parent reads the restored settings.
+      // Only syncs that are already running can stop the Application again. A new sync of a parent reads the restored
+      // settings.
       if (!findParentSync) {
         findParentSync = watchParentSyncs(installation, planned, clock, PARENT_WAIT_MS);
         return await this.advance(signal, warn);

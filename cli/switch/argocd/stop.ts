@@ -34,7 +34,10 @@ import { watchParentSyncs } from "./parent_syncs.ts";
 import { findChildEntry, findWaitingParents, listGitChanges, listStalledParents } from "./parents.ts";
 
 export const NO_REFRESH = "Argo CD has not refreshed the Application; check that its application controller runs";
-/** How long a stop or its undo waits for a parent's sync. It fits into the time limit of a cleanup. */
+/**
+ * How long to wait for a parent's sync when an Application is stopped, or when that is undone. It is shorter than
+ * `CLEANUP_MS`, which limits an undo.
+ */
 const PARENT_SYNC_MS = 15_000;
 
 /** What the parents that keep running mean for a stop. */
@@ -143,7 +146,10 @@ function disableSync(installation: Installation, planned: Application, context: 
   };
 }
 
-/** A parent's sync that had already started, or that of the Application itself, can write the old settings again. */
+/**
+ * Whether an Application of a following root has lost the changes that stop it. A parent's sync that had already
+ * started, or the Application's own sync, can write the old settings again.
+ */
 function isReverted(application: Application, { root }: SwitchContext): boolean {
   return root !== undefined && (readAutomated(application) !== undefined || !readRestore(application));
 }
@@ -166,7 +172,10 @@ function createUndo(installation: Installation, before: Application, { lease, cl
   };
 }
 
-/** Reverts both writes of the stop at once, and keeps what others have changed since. */
+/**
+ * Restores the annotations, finalizers, automated sync and destination of a stopped Application in one patch. It keeps
+ * what other clients have changed since.
+ */
 async function undoStop(client: KubeClient, live: Application, before: Application): Promise<void> {
   const { annotations = {}, finalizers = [] } = before.metadata;
   const harmless = listHarmlessFinalizers(before);

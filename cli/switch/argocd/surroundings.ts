@@ -93,7 +93,9 @@ export function listOtherWork({ triggers, projects, updaters, unread }: Surround
         ? [`Continues: Image Updater commits the tags of ${title} to Git, as long as that Application exists.`]
         : [],
       "Ends: the status of a stopped Application in Argo CD's UI, CLI and metrics, and the alerts and scripts that use it.",
-      ...unread.length > 0 ? [`This list may be incomplete, because you may not list ${unread.join(", ")}.`] : [],
+      ...unread.length > 0
+        ? [`This list may be incomplete, because you lack the permission to list ${unread.join(", ")}.`]
+        : [],
     ],
   };
 }

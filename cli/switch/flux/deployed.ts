@@ -34,7 +34,7 @@ export function hasManager({ metadata }: KubeObject, name: string): boolean {
   return metadata.managedFields?.some(({ manager }) => manager === name) ?? false;
 }
 
-/** Makes these annotations the only fields of the manager. */
+/** Applies these annotations as `manager`. Server-side apply removes any other field that only this manager owns. */
 export async function applyAnnotations(
   { client }: Connection,
   resource: Resource,

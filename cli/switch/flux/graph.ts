@@ -7,7 +7,10 @@ export interface Edge {
   type: "child" | "dependent";
   leader: FluxNode;
   follower: FluxNode;
-  /** Whether a `readyExpr` decides if the leader is ready. It can read any field, and a stopped object keeps them all. */
+  /**
+   * Whether the `dependsOn` entry has a `readyExpr`. Such an expression can read any status field of the leader, and
+   * Flux no longer updates those once the leader is stopped.
+   */
   hasExpression?: boolean;
 }
 

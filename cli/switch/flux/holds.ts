@@ -1,4 +1,8 @@
-/** Finds the suspensions that are only on the cluster. A Release follows Git, so a switch would end them. @module */
+/**
+ * Finds the Flux objects that are suspended on the cluster but not in Git. A Release follows Git, so after a switch it
+ * would deploy what they hold back.
+ * @module
+ */
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { formatTitle, ignoreForbidden, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { SwitchContext } from "../adapter.ts";
@@ -12,14 +16,17 @@ import {
   type Reference,
 } from "./objects.ts";
 
-/** Returns a blocker for each suspension by hand of the object, of the parent that updates its spec, or of their sources. */
+/**
+ * Returns a blocker for each object that someone has suspended by hand. It checks `node`, the parents that update its
+ * spec, and the sources of both.
+ */
 export async function listHolds(
   flux: Connection,
   graph: FluxGraph,
   node: FluxNode,
   { releases }: SwitchContext,
 ): Promise<string[]> {
-  // The stop of an earlier run is no hold.
+  // A suspension by an earlier run of `convoy switch` does not count, and a paused Release would deploy nothing.
   if (isSwitched(node) || releases.every(({ release }) => release.spec.suspend)) return [];
   const objects = [node, ...graph.parents(node).filter((parent) => !isSwitched(parent))].map(({ object }) => object);
   const sources = await Promise.all(objects.map((object) => findSource(flux, object)));

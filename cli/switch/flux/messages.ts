@@ -3,8 +3,9 @@ import { parseDuration } from "../../../shared/api/mod.ts";
 import { findCondition, type FluxObject } from "./objects.ts";
 
 /**
- * Whether the running reconciliation has reached its last phase, which follows the apply and the prune. All phases have
- * the same reason, and `Healthy` stays Unknown after a canceled check. A failed check keeps the message with another reason.
+ * Whether a Kustomization is running its health checks, which follow the apply and the prune. This needs both the
+ * reason and the message of `Reconciling`: all phases have the same reason, and a failed check keeps the message but
+ * changes the reason. `Healthy` is unreliable, because it stays Unknown after a canceled check.
  */
 export function isCheckingHealth(kustomization: FluxObject): boolean {
   const { reason, message = "" } = findCondition(kustomization, "Reconciling") ?? {};

@@ -5,7 +5,10 @@ import { type Step, type SwitchContext, toAdvance } from "../adapter.ts";
 import { applyAnnotations, FLUX_PRUNE, forEachLive, hasManager, setKeepMarker } from "./deployed.ts";
 import { Connection, type FluxNode } from "./objects.ts";
 
-/** Each stopped object has its own, so that a protection stays for as long as any of them needs it. */
+/**
+ * Returns the field manager that writes the prune protection for a stopped Flux object. Each stopped object has its own
+ * manager, so a shared object stays protected for as long as any of them needs that.
+ */
 export function getProtectionManager({ title }: FluxNode): string {
   return `convoy-switch-keep-${createHash("sha256").update(title).digest("hex").slice(0, 10)}`;
 }
@@ -16,7 +19,7 @@ export function protectFromPruning(
   { lease, clock, connectToTarget }: SwitchContext,
 ): Pick<Step, "advance" | "undo"> {
   const manager = getProtectionManager(node);
-  /** Those that no earlier run has protected. */
+  /** The objects that this run has protected, and that no earlier run had. Only these are undone. */
   const added = new Map<string, EntryKey>();
   return {
     advance: toAdvance(async (signal) => {
@@ -29,7 +32,7 @@ export function protectFromPruning(
     }),
     undo: toAdvance(async (signal) => {
       const live = added.size > 0 && await lease.read(signal);
-      // The run that has taken the stop over relies on the protection.
+      // If another run has taken over the switch record, it relies on the protection, so leave it in place.
       if (!live || !lease.holds(live)) return;
       const target = new Connection(await connectToTarget(), clock);
       await setKeepMarker(target, [...added.values()], undefined, signal, manager);

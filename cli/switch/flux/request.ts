@@ -98,7 +98,8 @@ export function applyCurrent(flux: Connection, node: FluxNode, options: RequestO
       if (typeof source === "string") return { failed: source };
       const readRevision = async (signal: AbortSignal): Promise<string | undefined> =>
         (await flux.get(source, signal)).status?.artifact?.revision;
-      // The health check follows the apply. For an unhealthy application, it lasts until its timeout.
+      // A running health check proves that the apply has finished. Do not wait for its result, because for an unhealthy
+      // application it lasts until its timeout.
       const isEnough = async (signal: AbortSignal): Promise<boolean> => {
         const live = await flux.get(node, signal);
         const isCurrent = findCondition(live, "Reconciling")?.observedGeneration === live.metadata.generation;

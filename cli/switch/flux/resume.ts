@@ -156,7 +156,10 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
   };
 }
 
-/** A parent resumes when a finish is undone, which precedes the return of any application. */
+/**
+ * Returns a blocker for each switched object that the `readyExpr` of `node` reads, and that stays switched. Parents are
+ * exempt, because they resume when `--finish` is undone, before any application can return.
+ */
 function findStaleDependencies(graph: FluxGraph, node: FluxNode, { selected }: SwitchContext): string[] {
   return graph.edgesTo(node)
     .filter(({ leader, hasExpression }) =>

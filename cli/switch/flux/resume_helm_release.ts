@@ -47,7 +47,10 @@ export async function planHelmResume(flux: Connection, node: FluxNode, context: 
   };
 }
 
-/** Names the Secrets that Helm generates again. Refuses if the Release is told to keep them, or if stored data needs one. */
+/**
+ * Returns notes that name the Secrets whose random values Helm's upgrade generates again. It returns a blocker if the
+ * Release sets `keepGenerated`, or if the data on a bound PersistentVolumeClaim may need the current values.
+ */
 async function checkGeneratedValues(title: string, release: Release, context: SwitchContext): Promise<Part> {
   const { generatedSecrets = [] } = await context.readRender(release, activeRender(release.status)!.renderRef);
   const replaced = generatedSecrets.filter(({ origin }) => origin !== "Lookup");
@@ -59,14 +62,16 @@ async function checkGeneratedValues(title: string, release: Release, context: Sw
       replaced.length > 0 ? `, including those of ${list(replaced)}` : ""
     }.`,
   ];
-  // An install can hash another random value than it stores. Convoy keeps that checksum, but Helm does not.
+  // During an install, a chart can compute a checksum from a different random value than the one that it stores in the
+  // Secret. Convoy keeps that checksum, but Helm's upgrade changes it.
   if (lookedUp.length > 0) {
     notes.push(`The upgrade of ${title} can restart Pods that still have the install's checksum of ${list(lookedUp)}.`);
   }
   if (release.spec.render.helm?.keepGenerated) {
     const blocker =
       `${title} would replace the generated values that Release ${keyOf(release)} keeps, such as passwords. ` +
-      "Supply them as values to both, unless the chart looks them up, and remove spec.render.helm.keepGenerated.";
+      "Supply them as values to both the HelmRelease and the Release, unless the chart looks them up, " +
+      "and remove spec.render.helm.keepGenerated.";
     return { notes, blockers: [blocker] };
   }
   const blockers: string[] = [];
@@ -86,10 +91,14 @@ async function checkGeneratedValues(title: string, release: Release, context: Sw
   return { notes, blockers };
 }
 
-/** Refuses while Convoy still deploys. A dry run shows whether this version of Flux has the setting that prevents it. */
+/**
+ * Returns a blocker if Flux would uninstall the release because its chart has another name. This runs while Convoy
+ * still deploys. A dry run shows whether this version of Flux supports `chartNameChangeStrategy`, which prevents that.
+ */
 async function checkChartName(flux: Connection, node: FluxNode, context: SwitchContext): Promise<string[]> {
   const { resource, object } = node;
-  // The spec of a root's object is outdated until its parent has updated it.
+  // Under a following root, use the rendered chart, because the HelmRelease's spec is outdated until its parent updates
+  // it.
   const name = context.root ? getRenderedChart(context) : readChartName(object, context);
   if (!findNewChart(object, name)) return [];
   const patch = { type: "merge", body: { spec: { upgrade: IN_PLACE } } } as const;
@@ -98,7 +107,10 @@ async function checkChartName(flux: Connection, node: FluxNode, context: SwitchC
   return cause ? [cause] : [];
 }
 
-/** Before Flux 2.9, the server drops `chartNameChangeStrategy`, and a chart with another name is installed anew. */
+/**
+ * Returns an error message if helm-controller would uninstall the release because its chart is now called `name`.
+ * `chartNameChangeStrategy` prevents that, but the API server drops that field before Flux 2.9.
+ */
 function findNewChart(object: FluxObject, name: string | undefined): string | undefined {
   const installed = object.status?.history?.[0]?.chartName;
   const isInPlace =
@@ -108,7 +120,10 @@ function findNewChart(object: FluxObject, name: string | undefined): string | un
     `${name}: upgrade Flux to 2.9 or later, or restore the chart ${installed}.`;
 }
 
-/** Flux compares the name in `Chart.yaml`, which the spec has only for a chart from a HelmRepository. */
+/**
+ * Returns the name of the chart that Flux would install. Flux compares the name in `Chart.yaml`. The spec has that name
+ * only for a chart from a HelmRepository, so other charts take it from the Render.
+ */
 function readChartName(object: FluxObject, context: SwitchContext): string | undefined {
   const read = (...path: string[]): string => getString(object, "spec", "chart", "spec", ...path);
   const isOther = read("sourceRef", "kind") === "HelmRepository" &&

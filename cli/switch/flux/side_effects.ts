@@ -91,7 +91,11 @@ export async function listRestarts({ title, object }: FluxNode, context: SwitchC
   return [
     ...certain.length > 0 ? [`The switch restarts the Pods of ${formatNames(certain.sort())}, because ${cause}.`] : [],
     ...possible.length > 0
-      ? [`The switch may restart the Pods of ${formatNames(possible.sort())}, which have a checksum, because ${cause}.`]
+      ? [
+        `The switch may restart the Pods of ${
+          formatNames(possible.sort())
+        }, which have a checksum annotation, because ${cause}.`,
+      ]
       : [],
   ];
 }

@@ -28,7 +28,10 @@ import { type Change, inOrder, requestReconcile } from "./request.ts";
 /** With `disabled`, a parent Kustomization neither applies nor prunes the object, and neither does a Release. */
 export const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 
-/** A parent adopts the fields of managers whose name starts with `kubectl`, and removes those that Git lacks. */
+/**
+ * The field manager for changes that a parent Kustomization should take over. The parent adopts the fields of managers
+ * whose name starts with `kubectl`, and removes those that Git lacks.
+ */
 export const ADOPTED_MANAGER = "kubectl-convoy-switch";
 
 /** The second marker remains while the way back lets a parent update the object. */
@@ -66,7 +69,7 @@ export function planStop(flux: Connection, graph: FluxGraph, node: FluxNode, con
 }
 
 /**
- * Plans what every stop needs.
+ * Plans the steps that suspend a Flux object, which every kind of switch needs.
  * @param awaitsHealth whether the result of a running health check must be written before the next step
  */
 export function planSuspension(
@@ -126,7 +129,7 @@ export function listEarlyResumes(graph: FluxGraph, node: FluxNode): string[] {
   const { title, object } = node;
   if (isKustomization(node) || object.spec.suspend !== false) return [];
   return graph.activeParents(node).map((parent) =>
-    `Remove spec.suspend: false from ${title} in the source of ${parent.title}. On the way back, it would resume ` +
+    `Remove spec.suspend: false from ${title} in the source of ${parent.title}. During --back, that field would resume ` +
     "helm-controller with settings that can uninstall the application."
   );
 }
@@ -169,8 +172,9 @@ export function toResumed(live: FluxObject): Change {
 }
 
 /**
- * Suspends a Flux object, and turns off the settings with which Flux would delete data when it resumes.
- * Ends when neither the object nor a parent that could revert the suspension can apply anything in an earlier reconciliation.
+ * Suspends a Flux object, and turns off the settings with which Flux would delete data when it resumes. The step is
+ * done when no reconciliation that began earlier can still apply anything, either of the object or of a parent that
+ * could revert the suspension.
  * @param awaitsHealth also waits for the end of the object's health check, which writes only its status
  */
 export function suspend(
@@ -200,7 +204,7 @@ export function suspend(
     !awaitsHealth && isCheckingHealth(await flux.get(node, signal));
   const own = requestReconcile(flux, node, { change, isEnough });
   return {
-    // The second call checks that the spec is still the one that was written.
+    // `own` runs again at the end, to check that no parent has reverted the suspension meanwhile.
     advance: inOrder(own, ...parents.map((parent) => awaitEndOfApply(flux, parent)), own),
     undo: toAdvance(async (signal) => {
       const live = before && await ignoreNotFound(flux.get(node, signal));

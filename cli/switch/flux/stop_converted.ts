@@ -37,7 +37,8 @@ export async function planConvertedStop(
   const followers = [...graph.dependents(node), ...graph.checkers(node)];
   const parents = graph.activeParents(node).filter((one) => one.object.spec.wait && staysActive(one, context));
   const waiting = [...followers.filter((other) => staysActive(other, context)), ...parents];
-  // A health check that fails later would overwrite Ready for good. A switched follower needs it on its way back.
+  // If other objects wait for this one, let its health check finish first. A later failure would overwrite Ready for
+  // good, and even a switched dependent needs Ready when it returns to Flux.
   const { notes, steps } = planSuspension(flux, graph, node, context, followers.length + parents.length > 0);
   steps.splice(1, 0, keepReady(flux, node, context));
   const shared = listSharedObjects(graph, node);
@@ -49,7 +50,7 @@ export async function planConvertedStop(
   }
   if (waiting.length > 0) {
     const names = formatNames([...new Set(waiting.map(({ title }) => title))]);
-    notes.push(`Flux takes ${title} to be ready from now on, so ${names} no longer waits for its rollouts.`);
+    notes.push(`Flux treats ${title} as ready from now on, so ${names} no longer waits for its rollouts.`);
   }
   if (node.inventory.some(({ kind, name }) => kind === "FluxInstance" || name === "kustomize-controller")) {
     notes.push(`${title} stops upgrading Flux, and Convoy never applies Flux's own controllers.`);
