@@ -60,7 +60,7 @@ const MODULES = [
 
 export type CommandName = typeof MODULES[number]["names"][number];
 
-/** Returns the path that the table imports for a command, for the build. */
+/** Returns the import path of a command's module, as written in `MODULES`. The build uses it. */
 export function findCommandModule(command: CommandName): string {
   const { load } = MODULES.find(({ names }) => names.some((name) => name === command))!;
   return /import\("(.+?)"\)/.exec(String(load))![1]!;

@@ -1,6 +1,8 @@
 /** Predicts from the arguments whether a command will render, before its modules are loaded. @module */
 
-/** A wrong answer costs only time. */
+/**
+ * Guesses whether the command needs the render engines, so that they can start early. A wrong guess only costs time.
+ */
 export function needsEngines([command, ...args]: readonly string[]): boolean {
   if (command === "plan") return args.includes("--local");
   return command === "render" && args.some((arg) => exists(`${arg}/Chart.yaml`) || exists(`${arg}/kustomization.yaml`));

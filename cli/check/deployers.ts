@@ -1,4 +1,8 @@
-/** Checks that a migration has left no application to neither tool. @module */
+/**
+ * Finds applications that a migration has left undeployed: Argo CD or Flux has stopped deploying them, and Convoy has
+ * not started.
+ * @module
+ */
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { describeDeployer, lacksDeployer, readDeployer } from "../../shared/api/state/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
@@ -9,10 +13,16 @@ import type { Finding } from "./finding.ts";
 
 const MAX_LISTED = 5;
 const check = "migration";
-/** Spares a large hub the list of all its Releases. */
+/**
+ * Selects the observing Releases whose Argo CD or Flux object is not active, so that a large hub need not return all
+ * its Releases.
+ */
 const fieldSelector = "spec.observeOnly=true,status.toolObject.state!=,status.toolObject.state!=Active";
 
-/** @param allNamespaces falls back to the connection's namespace if the user may not list all of them */
+/**
+ * Returns failures for applications that no tool deploys, and a warning if it is unknown whether one does.
+ * @param allNamespaces checks all namespaces, or only the connection's if the user may not list all Releases
+ */
 export async function checkDeployers(api: ApiConnection, allNamespaces: boolean): Promise<Finding[]> {
   const query = { fieldSelector, ...!allNamespaces && { namespace: api.namespace } };
   const releases = await Array.fromAsync(listAll<Release>(api.client, RELEASES, query)).catch((error) => {

@@ -10,7 +10,8 @@ const SEARCH_MS = 15_000;
 const MAX_LISTED = 5;
 
 /**
- * Returns a warning if the last search found objects with Convoy's owner label that no Release of this hub lists.
+ * Returns a warning if a Cluster reports untracked objects. Those have Convoy's owner label, but no Release of this hub
+ * lists them.
  */
 function describeDeployed(clusters: readonly Cluster[]): string | undefined {
   const used = clusters.filter(({ status }) => status?.untracked?.count);

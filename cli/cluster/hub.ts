@@ -34,7 +34,7 @@ export interface Registration {
   entry: ClusterEntry;
   overrides: ConnectionOverrides;
   labels: Record<string, string>;
-  /** The context, if the credentials are those of `--read-only`. */
+  /** The name of the target's kubeconfig context. Set only if the Cluster gets read-only access (`--read-only`). */
   readOnlyContext?: string | undefined;
 }
 
@@ -54,7 +54,9 @@ export async function readHub(client: KubeClient, key: ClusterKey): Promise<HubS
   }
   const ref = cluster?.spec.kubeconfigSecretRef;
   if (cluster && (ref?.name !== metadata.name || ref.key !== "kubeconfig")) {
-    throw new Error(`Cluster ${keyOf(cluster)} exists and has other credentials; use another --name`);
+    throw new Error(
+      `Cluster ${keyOf(cluster)} exists with credentials that this command does not manage; use another --name`,
+    );
   }
   const secret = await getOwned<Secret>(client, SECRETS, metadata);
   return { key, cluster, secret, otherClusters: list.items.filter((other) => other !== cluster) };

@@ -36,7 +36,10 @@ function accountMetadata(key: ClusterKey): ObjectMeta {
   return { namespace: NAMESPACE, name: `convoy.${key.namespace}.${key.name}`, labels: ownerLabels(key) };
 }
 
-/** Identifies the ClusterRole of `--read-only`. Each Cluster has its own, which is deleted with its binding. */
+/**
+ * Returns the name and labels of the ClusterRole that `--read-only` creates. Each Cluster has its own role, which is
+ * deleted together with its binding.
+ */
 function readerMetadata({ name, labels }: ObjectMeta): ObjectMeta {
   return { name: name.replace(/^convoy/, "convoy-reader"), labels: labels! };
 }
@@ -46,8 +49,9 @@ function isReaderBinding({ roleRef }: Binding, account: ObjectMeta): boolean {
 }
 
 /**
- * Allows reading every kind that the cluster serves, except Secrets. A wildcard for groups would include the core group,
- * and one for resources would include subresources on which a GET opens a console or a proxy.
+ * Plans a ClusterRole that can read every kind that the cluster serves, except Secrets. The rules list each group and
+ * resource by name. A wildcard for groups would include the core group and its Secrets, and one for resources would
+ * include subresources on which a GET opens a console or a proxy.
  */
 async function planReaderRole(client: KubeClient, account: ObjectMeta, clock: Clock): Promise<Change> {
   const served = (await createRestMapper(client, { clock }).resources())

@@ -9,13 +9,16 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 
 export const DEFAULT_DATA_DIR = ".convoy";
 
-/** Returns the path to use for the files, which stays valid if the symlink is deleted. It creates nothing. */
+/**
+ * Returns the actual location of the data directory, without creating anything. In a checkout, that is the target of
+ * the symlink, which stays valid if the symlink is deleted.
+ */
 export function locateDataDirectory(path: string): string {
   const store = findStore(path);
   return store !== undefined && mayLink(path, store) ? store : path;
 }
 
-/** Returns the same path as {@link locateDataDirectory}. */
+/** Creates the data directory, and returns the same path as {@link locateDataDirectory}. */
 export function createDataDirectory(path: string): string {
   const store = findStore(path);
   let isLinked = false;
@@ -27,21 +30,22 @@ export function createDataDirectory(path: string): string {
   }
   if (isLinked) return store!;
   hideFromGit(path);
-  // A directory that was there before stays in place. `git clean` skips it as a nested repository.
+  // An existing real directory is not moved. It becomes a nested repository instead, which `git clean` skips.
   if (store && fs.lstatSync(path).isDirectory()) runGit(path, "init", "--template=");
   return path;
 }
 
 /**
  * Creates the symlink again after `git clean`.
- * @param onlyInUse does so only for a running server. Its user may have deleted the symlink to use another installation
+ * @param onlyInUse restores the link only while a server uses the directory. Otherwise, the user may have deleted the
+ * link on purpose, to use another installation
  */
 export function restoreLink(path: string, { onlyInUse = false } = {}): void {
   const store = fs.existsSync(path) ? undefined : findStore(path);
   if (store && fs.existsSync(store) && (!onlyInUse || isInUse(store))) link(path, store);
 }
 
-/** Tells {@link restoreLink} that a server runs, until the result is disposed. */
+/** Locks the directory until the result is disposed. The lock tells {@link restoreLink} that a server is running. */
 export function markInUse(store: string): Disposable {
   const directory = Deno.openSync(store);
   directory.lockSync(false);
@@ -53,7 +57,10 @@ function isInUse(store: string): boolean {
   return !directory.tryLockSync(true);
 }
 
-/** Returns the place in the Git directory for a `.convoy` in a checkout. All worktrees share it. */
+/**
+ * Returns the folder inside the Git directory that holds the data of `path`. All worktrees share that folder. Returns
+ * undefined unless `path` is named `.convoy` and is in a checkout.
+ */
 function findStore(path: string): string | undefined {
   if (basename(path) !== DEFAULT_DATA_DIR) return undefined;
   const folder = dirname(resolve(path));
@@ -90,7 +97,10 @@ function getLinkTarget(path: string, store: string): string {
   return relative(fs.realpathSync(dirname(path)), store);
 }
 
-/** Keeps `git add` from committing the credentials. A directory that may have the user's own files is not hidden. */
+/**
+ * Writes a .gitignore into the directory, so that `git add` skips its credentials. It does nothing if the directory may
+ * hold the user's own files, because it has a custom name and is not empty.
+ */
 function hideFromGit(path: string): void {
   try {
     if (basename(path) !== DEFAULT_DATA_DIR && fs.readdirSync(path).length > 0) return;
@@ -100,7 +110,7 @@ function hideFromGit(path: string): void {
   }
 }
 
-/** Returns no text if git fails or is not installed. */
+/** Runs git and returns its output, or an empty string if git fails or is not installed. */
 function runGit(folder: string, ...args: string[]): string {
   const { status, stdout } = spawnSync("git", ["-C", folder, ...args], { encoding: "utf8" });
   return status === 0 ? stdout : "";

@@ -1,4 +1,4 @@
-/** Gives the demo a branch, and a Plan for it. @module */
+/** Creates a sample branch in the demo's repository, and a Plan that shows what merging it would do. @module */
 import { join } from "node:path";
 import { API_VERSION, PLANS } from "../../shared/api/mod.ts";
 import { readAsset } from "../../shared/base/runtime/mod.ts";
@@ -36,7 +36,7 @@ export async function createDemoBranch(repository: string): Promise<void> {
  * @returns the instructions for the user
  */
 export async function planDemoBranch(client: KubeClient, namespace: string, uiUrl: string): Promise<string> {
-  // Names with dots are reserved for pull requests.
+  // The dot is replaced, because Plan names with dots are reserved for pull requests.
   const metadata = { namespace, name: BRANCH.replace(".", "-") };
   await client.delete(PLANS, metadata).catch((error) => hasReason(error, "NotFound") || Promise.reject(error));
   const spec = { source: { name: "apps" }, ref: BRANCH };

@@ -19,7 +19,7 @@ export const FAILING_PATH = "apps/search";
 export const PROMOTED_PATH = "apps/checkout";
 
 export const AUTHOR = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@convoy.invalid"];
-/** A second author gives a search by author something to tell apart. */
+/** A second commit author, so that searching by author in the demo narrows the results. */
 const BOT = "Image updater <updater@convoy.invalid>";
 const GIT_VARIABLES = { GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG_NOSYSTEM: "1", GIT_ATTR_NOSYSTEM: "1" };
 /** The repository can have its own settings and hooks. Maintenance would go on writing after a command has ended. */

@@ -42,7 +42,7 @@ export async function fetchCommitReport(
   throw new Error([
     `Commit ${commit} is not among the fetched commits of a branch that your applications follow.`,
     ...branches.map(describeKnownBranch),
-    "An older commit has no record. For a pull request, name its merge commit. " +
+    "Convoy keeps no record of older commits. For a pull request, name its merge commit. " +
     'If you have just pushed it, "convoy sync APPLICATION" fetches it now',
   ].join("\n"));
 }

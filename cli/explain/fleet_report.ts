@@ -13,16 +13,19 @@ interface ProblemGroup extends Pick<Problem, "summary" | "origin" | "note" | "is
   /** The message of the first object. */
   message: string;
   objects: Omit<ProblemObject, "kind">[];
-  /** The Releases and ReleaseSets that wait for a Release because of this problem. */
+  /** For a problem of a Release: the names of the Releases and ReleaseSets that wait for that Release. */
   waiting?: string[];
-  /** The objects that the problem of a Cluster or a source affects, or those in `waiting` if one has a title. */
+  /**
+   * For a problem of a Cluster or a source: the objects that it affects. For a problem of a Release: the objects in
+   * `waiting`, but only if one of them has a `title`, which is its name in Argo CD or Flux.
+   */
   affected?: ProblemObject[];
   /** The command that the report suggests as the next step, for the first entry of `objects`. */
   next: string;
 }
 
 export interface FleetReport extends Omit<Fleet, "problems"> {
-  /** The holds that no problem reports, such as the pin of a ready Release. The reason is the name of the hold. */
+  /** The holds that are not listed in `problems`, such as the pin of a ready Release. Each `reason` names the hold. */
   holds: ProblemGroup[];
   problems: ProblemGroup[];
 }

@@ -25,21 +25,24 @@ const MAX_CAUSE_LENGTH = 160;
 
 export interface FollowedApplications {
   total: number;
-  /** The name that the tool's users know, by the name of each Release. */
+  /** Maps the name of each Release to the application's name in Argo CD or Flux. */
   titles: Record<string, string>;
   /** The number of those that Convoy deploys. */
   switched: number;
-  /** The names of those that no tool deploys, and of those for which that is unknown. */
+  /** The names of the applications that no tool deploys (`Neither`), or whose deployer is not known (`Unknown`). */
   deployers: Record<Exclude<Deployer["type"], "Tool" | "Convoy">, string[]>;
   /** Switched applications that Argo CD or Flux has taken again, although nobody ran `convoy switch --back`. */
   returned: { name: string; message: string }[];
   /** The number of those that match Git and are healthy. */
   ready: number;
-  /** The others, the most urgent first. In each state, a cause comes before the repeats of another. */
+  /**
+   * The applications that are not ready, with the most urgent state first. Within a state, one application for each
+   * distinct cause comes before the applications that repeat a cause.
+   */
   problems: { name: string; state: OverallState; reason: string; cause: string; origin?: string | undefined }[];
   /** The names of those with `convertedFrom.differences`. */
   withDifferences: string[];
-  /** The names of those with the flag `Unpruned`. */
+  /** The names of the applications with objects that were removed from Git but not deleted (the flag `Unpruned`). */
   unpruned: string[];
 }
 

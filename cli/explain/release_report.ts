@@ -56,14 +56,14 @@ export interface ReleaseReport {
   name: string;
   state: OverallState;
   flags: Flag[];
-  /** The recorded causes of the states Failing and Uncompared. */
+  /** The recorded errors that explain why the Release is Failing or Uncompared. Empty in other states. */
   failures: Failure[];
   cluster: string;
   source: string;
   convertedFrom?: ConvertedFrom | undefined;
-  /** For a root that follows another tool, its tool and cluster, and its children. */
-  /** Set for a converted Release. */
+  /** The tool that deploys the application. Set only if the Release replaces an Argo CD or Flux object. */
   deployer?: Deployer & { name: string } | undefined;
+  /** For a root that follows another tool, its tool and cluster, and its children. */
   follows?: string | undefined;
   applications?: FollowedApplications | undefined;
   revision?: string | undefined;

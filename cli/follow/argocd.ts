@@ -20,7 +20,7 @@ import {
 } from "./entry.ts";
 import { readSecretEntries, reduceObject, reduceSecret } from "./redact.ts";
 
-/** The keys whose values the conversion reads. The values of the others can be credentials. */
+/** The keys that the conversion reads from each of Argo CD's ConfigMaps. Other keys may hold credentials. */
 const RELEVANT_KEYS: Record<string, RegExp> = {
   [SETTINGS]:
     /^(resource\.(?!links|customizations\.(actions|ignoreResourceUpdates))|application\.(?!links)|kustomize\.|helm\.(?!repositories)|jsonnet\.|timeout\.reconciliation$|cluster\.|globalProjects$|installationID$)/,

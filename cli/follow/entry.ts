@@ -34,7 +34,7 @@ export interface ClusterObjects {
   objects: JsonObject[];
   /** Why something could not be read, by kind or as `KIND NAMESPACE/NAME`. */
   unreadable: Map<string, string>;
-  /** The objects that a switch has stopped, except for entry points, as `KIND NAMESPACE/NAME`. */
+  /** The Argo CD or Flux objects that `convoy switch` has stopped, as `KIND NAMESPACE/NAME`. Omits entry points. */
   stopped?: ReadonlySet<string>;
 }
 
@@ -42,7 +42,10 @@ export interface Selection {
   deployers: Deployer[];
   /** Empty if the entry point is made up from `--path`. */
   entries: Deployer[];
-  /** Stopped objects whose parent is gone. Only the switch has kept them on the cluster when they left Git. */
+  /**
+   * Objects that `convoy switch` has stopped and whose parent is gone. They were removed from Git, and remain on the
+   * cluster only because of the switch, so they do not count as entry points.
+   */
   leftovers: Deployer[];
   hasPath: boolean;
   isRepository(url: string): boolean;

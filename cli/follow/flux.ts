@@ -65,7 +65,11 @@ function listOwnerKeys(object: JsonObject): string[] {
   });
 }
 
-/** A copy would miss the commits to its ResourceSet. A Kustomization is copied anyway, to find its applications. */
+/**
+ * Whether the object is a HelmRelease that a ResourceSet generates. It is not copied into the root's settings, because
+ * the copy would miss later commits to the ResourceSet. A generated Kustomization is copied anyway, because its
+ * applications can only be found through it.
+ */
 function isGeneratedChart(object: JsonObject): boolean {
   return object["kind"] === "HelmRelease" && findResourceSet(object) !== undefined;
 }

@@ -55,7 +55,7 @@ interface Finding {
 
 export interface Application {
   name: string;
-  /** The name that the tool's users know. */
+  /** The application's name in Argo CD or Flux. */
   title: string;
   origin: ConvertedFrom | undefined;
   isMatching: boolean;
@@ -91,7 +91,7 @@ export function assessApplications(
     const finding = describeComparison(release, observation, byKey.get(`${resource.kind}/${name}`), missing);
     const isCompared = !finding || finding.cause === "Differing";
     const isUnread = !finding && DEPLOYER_GROUPS.has(convertedFrom?.kind ?? "") && !release.status?.toolObject;
-    // A missing object is a difference too.
+    // A missing object is already reported as a difference, so it is not also reported as unhealthy.
     const isOnlyMissing = finding && !release.status?.healthSummary?.degraded;
     const findings: Finding[] = [
       ...isUnread ? [{ cause: "Pending", detail: "" } as const] : [],
@@ -110,7 +110,10 @@ export function assessApplications(
   });
 }
 
-/** Names no application, so that all share one line. */
+/**
+ * Says how to continue or undo an interrupted switch. The commands have the placeholder NAME, so that all stopped
+ * applications can share one line of the report.
+ */
 function describeWaysOut(release: Release): string {
   const commands = getSwitchCommands({ ...release, metadata: { ...release.metadata, name: "NAME" } });
   return `continue with "${commands.continue}", or undo the switch with "${commands.undo}"`;
@@ -130,7 +133,7 @@ function describeComparison(
   if (comparison === "Unregistered") {
     return { cause: "Cluster", detail: `convoy cluster add CONTEXT --name ${cluster.name}` };
   }
-  // The objects of the Render can include a Secret too.
+  // An unreadable Secret prevents the comparison if rendering needs it, or if it is one of the rendered objects.
   const isWithheld = obstacle?.reason === SECRET_UNREADABLE ||
     (obstacle?.type === "InSync" && isKubeMessage(obstacle.message, "SecretDenied"));
   if (isWithheld) return { cause: "Withheld", detail: "" };
@@ -141,7 +144,8 @@ function describeComparison(
   const awaitsSource = source && (!isCurrent(ready, source) || ready!.status === "Unknown" ||
     (ready!.reason === "SecretMissing" && listNeededSecrets(source).length > 0));
   if (!obstacle || (awaitsSource && obstacle.type === "Applied")) return { cause: "Pending", detail: "" };
-  // A GitRepository's own message is shorter. That of a registry can be about another chart.
+  // If a fetch has failed, use the GitRepository's message, which is shorter than the Release's. A registry's message
+  // is not used, because it can be about another chart.
   const isFetch = obstacle.reason === "SourceFailed" && source?.kind === "GitRepository" && ready?.status === "False";
   const { reason, message } = isFetch ? ready : obstacle;
   return { cause: "Failure", detail: `${reason}: ${message}` };
@@ -153,7 +157,10 @@ export function countPending(applications: readonly Application[]): number {
 
 type Reported = Finding & Omit<Application, "findings" | "isMatching">;
 
-/** Groups the findings by their text without the application's name and file. One that stays alone keeps both. */
+/**
+ * Groups the findings whose messages differ only in the application's name and file. A group with one member keeps its
+ * original message, including the name and file.
+ */
 function groupByCause(found: readonly Reported[]): [detail: string, members: Reported[]][] {
   const omitOrigin = ({ detail, origin }: Reported): string =>
     origin
@@ -162,7 +169,7 @@ function groupByCause(found: readonly Reported[]): [detail: string, members: Rep
   const equal = Map.groupBy(found, omitOrigin);
   const groups = Map.groupBy(found, (one) => {
     const text = omitOrigin(one);
-    // The other texts name what to copy or to register.
+    // Messages about a Secret or a Cluster keep their names, which say what the user has to copy or register.
     if (equal.get(text)!.length > 1 || one.cause === "Secret" || one.cause === "Cluster") return text;
     const withoutFile = replaceWord(replaceWord(text, one.origin?.file, "<file>"), one.name, "<release>");
     return replaceWord(withoutFile, one.origin?.name, "<name>");

@@ -7,7 +7,10 @@ import { createEngines } from "../../shared/render/pipeline/mod.ts";
 import { Checkout } from "../plan/checkout.ts";
 import { WorkingTree } from "../plan/working_tree.ts";
 
-/** Returns undefined if the user's git cannot clone it. @param stack removes the clone */
+/**
+ * Clones the repository into a temporary folder with the user's git. Returns undefined if that fails.
+ * @param stack deletes the folder when it is disposed
+ */
 export async function cloneRepository(
   stack: AsyncDisposableStack,
   url: string,

@@ -102,7 +102,7 @@ export async function planSource(api: ApiConnection, request: SourceRequest): Pr
   const isTaken = [...all, ...notifications].some(({ metadata }) => metadata.name === plain);
   const name = live?.metadata.name ?? (isTaken ? unique : plain);
   const secret = login.secret?.metadata.name;
-  // A user may have turned the submodules off.
+  // If a user has turned submodules off on the existing GitRepository, they stay off.
   const hasSubmodules = request.hasSubmodules && live?.spec.recurseSubmodules !== false;
   const source = buildSharedSource({ namespace, name }, { url, branch, secret, hasSubmodules });
   // A plan covers all GitRepositories of a branch, so a second Notification would only repeat the comment.

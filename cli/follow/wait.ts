@@ -40,7 +40,7 @@ export async function waitForApplications(
     if (!applied || applied.status === "Unknown") return { pending };
     const isNewest = root.status?.source?.revision === source.status?.artifact?.revision;
     if (applied.status === "True") {
-      // An existing root keeps its last commit while the fetch fails.
+      // While a fetch fails, an existing root stays applied at its last commit. So check the source too.
       const ready = findCondition(source.status?.conditions, "Ready");
       if (ready?.status === "False" && isCurrent(ready, source)) {
         return { pending: ready.message, failsIfLasting: `GitRepository "${key.name}" failed: ${ready.message}` };

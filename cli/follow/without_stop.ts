@@ -14,7 +14,10 @@ export function withoutStop(live: JsonObject): JsonObject {
   return mergePatch(restored, { metadata: { annotations: { [SWITCH_RECORD]: null } } }) as JsonObject;
 }
 
-/** Whether a switch has stopped the object for a Release, and did not find it to be an entry point. */
+/**
+ * Whether `convoy switch` has stopped this Argo CD or Flux object so that a Release can replace it. Returns false if
+ * the switch recorded the object as an entry point.
+ */
 export function isStoppedChild(live: JsonObject): boolean {
   const record = parseJsonObject(getString(live, "metadata", "annotations", SWITCH_RECORD));
   return asStrings(record?.["releases"]).length > 0 && !record!["isEntryPoint"];

@@ -1,4 +1,8 @@
-/** The engines of `convoy render` and `convoy plan --local`, which can start while the command's modules load. @module */
+/**
+ * Provides the render engines for `convoy render` and `convoy plan --local`. To save time, they can start while the
+ * command's modules are still loading.
+ * @module
+ */
 import { createEngines, type Engines } from "../../shared/render/pipeline/engine/mod.ts";
 
 const OPTIONS = { workers: 1, expectsLargeJobs: true };

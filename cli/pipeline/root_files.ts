@@ -56,7 +56,9 @@ export async function planRoot(
     ? liveRoot?.spec.source.git?.path ?? "hub"
     : resolveCheckoutPath(checkout, "--path", flags.path);
   if (path === "." && !liveRoot) {
-    throw new UsageError("Cannot use the whole repository as --path: applications need a place outside that directory");
+    throw new UsageError(
+      "Cannot use the whole repository as --path: everything in --path is applied to the hub, and applications must be outside it. Pass a subdirectory",
+    );
   }
   const directory = await RootDirectory.read(checkout, path);
   const branch = flags.branch ?? await checkout.read("branch", "--show-current");

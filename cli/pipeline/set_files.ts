@@ -56,7 +56,9 @@ export async function locateFiles(
   const isChart = folders.every((folder) => existsSync(locate(folder, "Chart.yaml")));
   for (const used of [...folders, ...files]) {
     if (isInside(hub, used) && !hasKustomization(locate(hub))) {
-      throw new UsageError(`Cannot use ${used}: all files in ${hub} are applied to the hub. Move it out of there`);
+      throw new UsageError(
+        `Cannot use ${used}: all files in ${hub} are applied to the hub. Move it out of that directory`,
+      );
     }
     const stats = statSync(locate(used), { throwIfNoEntry: false });
     if (!stats) report(`warning: ${used} does not exist. Add it before you push`);

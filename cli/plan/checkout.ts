@@ -37,7 +37,7 @@ export class Checkout {
     });
   }
 
-  /** Starts a command that keeps running. The caller must end it. */
+  /** Starts a long-running git command and returns its process. The caller must end the process. */
   start(args: string[]): ChildProcessWithoutNullStreams {
     const { all, env } = this.#prepare(args);
     return spawn("git", all, { env, signal: this.signal });

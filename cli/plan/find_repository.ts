@@ -50,7 +50,10 @@ export async function findRepository(
   );
 }
 
-/** A default branch that has never been fetched matches no named one. */
+/**
+ * Whether two GitRepositories certainly follow the same ref. If one follows the default branch and has never been
+ * fetched, the name of that branch is unknown, so it does not match a GitRepository that names its branch.
+ */
 function isKnownToFollowSameRef(a: GitRepository, b: GitRepository): boolean {
   const isKnown = (one: GitRepository): boolean => (getNamedRef(one) ?? one.status?.observedRef) !== undefined;
   return followsSameRef(a, b) && (getNamedRef(a) === getNamedRef(b) || [a, b].every(isKnown));

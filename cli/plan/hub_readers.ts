@@ -15,7 +15,7 @@ import type { RenderSettings } from "../../shared/render/pipeline/mod.ts";
 import { listAll } from "../common/list_all.ts";
 
 export interface Reader {
-  /** Unset if only values files are read from the repository. */
+  /** The directory that the Release renders. Unset if it reads only values files from the repository. */
   path: string | undefined;
   render: RenderSettings;
   /** Whether it renders other Releases. */
@@ -24,13 +24,16 @@ export interface Reader {
 
 export interface HubReaders {
   readers: Reader[];
-  /** The paths, globs and templates from which new Releases can arise. */
+  /** The paths in ReleaseSets and in following roots, which may be globs or templates. New Releases can use them. */
   patterns: string[];
 }
 
 const PATH_FIELD = /^(path|directories|files|values?Files|components)$/;
 
-/** Where the user may not list the Releases, the result assumes that any directory is rendered. */
+/**
+ * Lists the paths of the repository that the hub's Releases render, and those that new Releases could use. If the user
+ * may not list the Releases, the result assumes that any directory may be rendered.
+ */
 export async function listHubReaders(
   client: KubeClient,
   namespace: string,

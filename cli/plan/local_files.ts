@@ -12,7 +12,7 @@ interface LocalFileOptions {
   withSubmodules: boolean;
   /** The real paths of files that are never sent unless Git tracks them. */
   credentials: readonly string[];
-  /** Returns the untracked files to send, given the tracked ones that have changed. */
+  /** Chooses the untracked files to send with the Plan. `changed` lists the tracked files that have changed. */
   selectUntracked(untracked: string[], changed: string[]): Promise<string[]>;
 }
 

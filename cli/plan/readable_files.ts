@@ -1,6 +1,7 @@
 /**
- * Selects the untracked files that a render can read. For an existing Release, the renderer says which those are. Only the
- * server knows the Releases that a change creates, so every directory and values file that a parent names may be theirs.
+ * Selects the untracked files that `convoy plan` sends to the server, which are those that a render may read. For an
+ * existing Release, the renderer says which files it reads. The Releases that a change creates are known only to the
+ * server, so every directory and values file that a parent names is included too.
  * @module
  */
 import { posix } from "node:path";
@@ -10,12 +11,15 @@ import type { Checkout } from "./checkout.ts";
 import type { HubReaders, Reader } from "./hub_readers.ts";
 import { WorkingTree } from "./working_tree.ts";
 
-/** Marks a manifest or a template that defines applications. */
+/** Matches the text of a manifest or a template that has Convoy, Argo CD or Flux objects. */
 const APPLICATION = /apiVersion"?: *["']?(convoy\.kumodo\.io|argoproj\.io|\w+\.toolkit\.fluxcd\.io)\//;
 const DATA_FILE = /\.(ya?ml|json)$/i;
 const EXPRESSION = /\$?\{\{.*?\}\}|\$\{.*?\}/g;
 
-/** @param changed the tracked files that are sent */
+/**
+ * Returns the paths of the files that a render may read.
+ * @param changed the tracked files that have changed, and are sent with the Plan
+ */
 export async function selectReadableFiles(
   checkout: Checkout,
   untracked: readonly string[],
@@ -25,7 +29,7 @@ export async function selectReadableFiles(
   const tracked = await checkout.list(["ls-files", "-z"]);
   const tree = new WorkingTree(checkout.root, [...tracked, ...untracked].sort());
   const local = new Set([...untracked, ...changed]);
-  // A link has no content of its own.
+  // Untracked symlinks are always included, because a link has no content of its own to disclose.
   const readable = new Set(untracked.filter((path) => tree.isLink(path)));
   const folders = new Set(untracked.flatMap(listAncestors));
   const queue = new Map(readers.map((reader) => [canonicalJson([reader.path ?? null, reader.render]), reader]));
@@ -55,7 +59,8 @@ export async function selectReadableFiles(
   }
 
   addNames(patterns.join("\n"));
-  // The parents and generators of another tool have no Release.
+  // The parents and generators of Argo CD and Flux have no Release on the hub. So if a root follows one of these tools,
+  // all tracked files are searched for them, not only the changed ones.
   const parents = readers.some(({ render }) => render.convert) ? tracked : changed;
   parents.filter((path) => DATA_FILE.test(path) && definesApplications(path)).forEach(scan);
   for (const reader of queue.values()) {
@@ -67,7 +72,10 @@ export async function selectReadableFiles(
   return readable;
 }
 
-/** Matches the end of a path, because a name may be relative to any directory. A glob or an expression matches any text. */
+/**
+ * Returns a function that tests whether a path ends with `name`, which may be relative to any directory. A `*` or a
+ * template expression in the name matches any text.
+ */
 function compileName(name: string): (path: string) => boolean {
   const parts = name.split(/[*\0]+/);
   if (parts.length === 1) return (path) => path === name || path.endsWith(`/${name}`);

@@ -1,4 +1,7 @@
-/** Collects the files of a render from a checkout, as the server does from an artifact. @module */
+/**
+ * Finds the files of a local checkout that a render reads, in the same way as the server does for a fetched source.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import { lstatSync, readFileSync, realpathSync } from "node:fs";
 import { posix } from "node:path";
@@ -15,7 +18,10 @@ import {
 import type { Reader } from "./hub_readers.ts";
 
 const ARTIFACT = { digest: "", revision: "", lastUpdateTime: "" };
-/** The files of a directory that a render uses without naming them, unless a template has `.Files`. */
+/**
+ * Matches the files that can affect a render just by being in its directory. If a chart's template uses `.Files`, any
+ * other file can affect it too.
+ */
 const SOURCE_FILE = /\.(ya?ml|json|jsonnet|libsonnet|tgz|lock|helmignore)$|(^|\/)(templates|crds)\//i;
 
 export class WorkingTree {
@@ -55,7 +61,7 @@ export class WorkingTree {
     };
   }
 
-  /** A file that is deleted, or outside a sparse checkout, is empty. */
+  /** Reads a file. Returns an empty buffer if that fails, as for a deleted file or one outside a sparse checkout. */
   read(path: string): Buffer {
     return unlessThrown(Error, () => readFileSync(join(this.root, path))) ?? Buffer.of();
   }

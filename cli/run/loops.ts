@@ -99,7 +99,7 @@ export async function startLoops(
     credentialPlugins,
   };
   const connectTargets = (informers: InformerFactory) => createTargets({ ...targetOptions, informers, metrics });
-  // Only the shard that owns a Cluster reports its metrics.
+  // These connections report no metrics, because only the shard that owns a Cluster reports that Cluster's.
   const connectAll = () => createTargets({ ...targetOptions, informers });
   const sharedTargets = options.sharded ? undefined : connectTargets(informers);
   const shards: ShardCaches[] = [];

@@ -30,7 +30,8 @@ interface Problem {
 }
 
 /**
- * Returns undefined unless one of the steps has a Release that is unhealthy or settling, or waits for a Cluster that does not exist.
+ * Returns why a wait for the steps cannot succeed yet: a Release is unhealthy, its new Pods have not stayed up long
+ * enough, or a step waits for a Cluster that does not exist. Returns undefined if none of these applies.
  * @param steps by default all
  * @param revision if set, a Release that has moved on to a newer revision does not count
  */
@@ -64,7 +65,8 @@ export async function checkSetHealth(
     });
   const worst = problems.find(({ hasFailed }) => hasFailed) ?? problems[0];
   if (!worst) {
-    // A step does not wait for the Pods of a rollback. A short `soak` waives that wait.
+    // After a rollback, a step passes without waiting for the new Pods to stay up, so this check waits for them. It
+    // does not wait if the step's `soak` is shorter than the time for which Pods must stay up.
     const settling = members?.find((release) => {
       const step = findReleaseStep(set, release);
       return release.status?.history?.at(-1)?.isSettling && isAnswerable(set, release) &&

@@ -58,7 +58,7 @@ export interface SetWaitOptions extends WaitContext, Pick<PollOptions, "timeoutM
   revision?: string | undefined;
   /** The commit by which the user has named a revision whose ID is given. */
   commit?: string | undefined;
-  /** Also waits for the clusters that the steps have passed over. */
+  /** If set, the wait also covers the clusters that the steps have passed without updating. */
   clusters?: ClusterWait | undefined;
 }
 
@@ -74,7 +74,8 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   let result = await waitForPass(client, set, options, false);
   const { step, revision } = options;
   if (result.isRecorded) {
-    // The record says nothing about what later revisions have done to the Releases.
+    // The result comes from the set's history, which does not show what later revisions have done to the Releases. So
+    // also print the warnings that the Releases have now.
     const current = selectUpTo(result.set, await ignoreForbidden(listMembers(client, result.set)) ?? [], step);
     for (const text of new Set([...result.warnings, ...listMemberWarnings(current)])) {
       options.report(`warning: ${text}`);
@@ -101,7 +102,8 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     deployed = await waitForMembers(client, result.set, relevant.filter(isReachedBySet), options, expected);
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
-    // Without a report, only a held or unreachable Release itself shows whether it has the version.
+    // Without the server's report for a commit, the only way to know whether a held or unreachable Release has the
+    // version is to check that Release.
     const skipped = relevant.filter((one) => deploysCommits(one) && !isReachedBySet(one));
     if (expected && options.clusters?.hasReport === false && skipped.length > 0) {
       await waitForMembers(client, result.set, skipped, options, expected);

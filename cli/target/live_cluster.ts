@@ -76,7 +76,7 @@ function createTarget(release: Release, clock: Clock, client: KubeClient, hub?: 
 async function readGrant(convoy: KubeClient, release: Release, cluster: Cluster): Promise<Grant | undefined> {
   const { namespace } = getClusterRef(release);
   const { items } = await convoy.list<Grant>(GRANTS, { namespace }).catch((error) => {
-    // A role that was written before Grants existed cannot list any.
+    // A role that was written before Grants existed cannot list them. That is treated as having no Grants.
     if (!hasReason(error, "Forbidden")) throw error;
     return { items: [] };
   });

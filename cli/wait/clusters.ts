@@ -16,13 +16,16 @@ import { askServer, NEEDS_USER, PAUSE_FACTOR } from "./commit.ts";
 const INTERVAL_MS = 2_000;
 const MAX_NAMES = 5;
 
-/** Adds the clusters to the wait for a ReleaseSet or a parent. It only delays or fails that wait. */
+/**
+ * Extends the wait for a ReleaseSet or a parent until every cluster that should get the revision has it. It can delay
+ * that wait or make it fail, but never makes it succeed sooner.
+ */
 export class ClusterWait {
-  /** Whether the revision is a commit whose report has been read. */
+  /** Whether the last check could read a report of which clusters lack the revision. Only commits have one. */
   hasReport = false;
   #gaps: CommitGap[] = [];
   #validUntil = -Infinity;
-  /** Whether nothing but the clusters kept the last check from succeeding. */
+  /** Whether the last check found the rollout finished, but some clusters still without the revision. */
   #isOnlyCause = false;
   #hasNoted = false;
 
@@ -33,7 +36,10 @@ export class ClusterWait {
     private readonly context: WaitContext,
   ) {}
 
-  /** @param checkRollout the result that the wait has without the clusters */
+  /**
+   * Returns the progress of the wait, which is done when the rollout has finished and no cluster lacks the revision.
+   * @param checkRollout returns the progress of the rollout alone
+   */
   async check<T>(signal: AbortSignal, checkRollout: () => Promise<Progress<T>>): Promise<Progress<T>> {
     const { clock } = this.context;
     const start = clock.monotonic();
@@ -49,11 +55,13 @@ export class ClusterWait {
       this.#validUntil = clock.monotonic() + (isConfirming ? 0 : pauseMs);
       this.#noteApproval();
     }
-    // The rollout's own check knows which failures can still end by themselves.
+    // Until the rollout has finished, failed clusters are left to `checkRollout`, which knows whether a failure can
+    // still clear by itself.
     const gaps = isDone ? this.#gaps : this.#gaps.filter(({ state }) => state !== "Failed");
     const own = judgeGaps(gaps);
     this.#isOnlyCause = isDone && own !== undefined;
-    // The rollout was read first, so it may not show the health of a cluster that has just got the revision.
+    // If the last cluster has just got the revision, check again. The rollout was read before the clusters, so it may
+    // not show that cluster's health yet.
     if (!own) return isDone && hadGaps ? await this.check(signal, checkRollout) : rollout;
     if (isDone || (own.failsIfLasting && !rollout.failsIfLasting)) return own;
     return { ...rollout, pending: `${rollout.pending}; ${summarize(gaps)}` };

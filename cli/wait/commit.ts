@@ -132,7 +132,10 @@ export function describeSkipped(revision: string, title: string, { replacedBy }:
 /** Follows the result of a revision in the applications below a parent. */
 export class FamilyWait {
   #last: { progress: Progress<Success>; validUntil: number } | undefined;
-  /** Once only Pods are awaited: the start of each rollout that has yet to settle, by application. */
+  /**
+   * Maps each application to the start time of the rollout whose new Pods have yet to stay up. It is set once such Pods
+   * are all that the wait still needs.
+   */
   #settling: Map<string, string> | undefined;
   #wasOnlySettling = false;
 
@@ -158,8 +161,9 @@ export class FamilyWait {
   }
 
   /**
-   * Without a revision the rows cover every child, and in a busy fleet some child always has new Pods. Rollouts that start
-   * after two readings in which only Pods were awaited therefore do not count.
+   * Turns the rows into the progress of the wait. Without a revision, the rows cover every child, and in a busy fleet
+   * some child always has new Pods, so the wait might never end. Therefore, once two consecutive readings wait only for
+   * Pods to stay up, rollouts that start later are ignored.
    */
   #judge(all: readonly CommitRow[], { revision }: RevisionQuery): Progress<Success> {
     const awaited = this.#settling;
@@ -182,7 +186,7 @@ export class FamilyWait {
       return family ?? await readFamily(this.client, parent, query);
     } catch (error) {
       if (!hasReason(error, "Forbidden")) throw error;
-      const fix = "Ask for the role view in that namespace, or wait for single Releases";
+      const fix = "Ask for the role view in that namespace, or wait for each Release that you may read";
       throw new Error(
         `Cannot check the children of release "${parent.metadata.name}": ${(error as Error).message}. ${fix}`,
       );
@@ -198,7 +202,7 @@ export interface Success {
 
 /** Turns the results of a commit into the progress of a wait. */
 export function judgeResults(rows: readonly (CommitResult & Pick<CommitRow, "isParent">)[]): Progress<Success> {
-  // A child names the cause more precisely than its parent.
+  // Children are sorted first, because they name the cause more precisely than their parents.
   const byEffect = Map.groupBy(
     rows.toSorted((a, b) => Number(a.isParent ?? false) - Number(b.isParent ?? false)),
     ({ state }) => EFFECTS[state].wait,

@@ -59,7 +59,7 @@ export async function waitForRollout(
   const checkMerge = createMergeCheck(client, options);
   let attempted: string | undefined;
   let rolledOutAt: number | undefined;
-  /** The success that stands once its Pods have stayed up. */
+  /** The Release and its warnings after a successful rollout whose new Pods have yet to stay up. */
   let settling: { release: Release; warnings: string[] } | undefined;
   const { clock } = options;
   // A request, such as a sync or a pin, is answered by the conditions.
@@ -153,8 +153,9 @@ export async function waitForRollout(
 }
 
 /**
- * Returns the result of a rollout that was settling when a later one started, so that frequent commits cannot prolong
- * the wait. Returns undefined if the conditions decide.
+ * Returns the result of the awaited rollout if a later one started while its Pods had yet to stay up. This keeps
+ * frequent commits from prolonging the wait. Returns undefined if no later rollout has started or one is a rollback, in
+ * which case the caller uses the Release's conditions.
  */
 function judgeReplaced(before: Release, current: Release): Progress<Release> | undefined {
   const { history = [] } = current.status ?? {};

@@ -87,7 +87,10 @@ interface ActionRequest {
 interface SendOptions {
   dryRun?: boolean | undefined;
   overrideFreeze?: string | undefined;
-  /** With `name`, the object is not printed, and the result of a dry run has its `preview`. */
+  /**
+   * The value of `--output`. With `name`, the command does not print the object, so a dry run asks the server to add a
+   * `preview` to the response.
+   */
   output?: string;
 }
 

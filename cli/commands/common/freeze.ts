@@ -53,7 +53,7 @@ export function parseFreeze(
 ): { reason: string; expiresAt: string } {
   if (!reason?.trim()) throw new UsageError("Cannot freeze without a reason: pass --reason");
   if ((until === undefined) === (duration === undefined)) {
-    throw new UsageError("Cannot freeze without one end time: pass either --for or --until");
+    throw new UsageError("Cannot freeze without exactly one end time: pass either --for or --until");
   }
   const end = until === undefined ? Date.parse(parseExpiry("freeze", duration, now).expiresAt!) : parseEnd(until, now);
   return { reason, expiresAt: new Date(Math.ceil(end / 1000) * 1000).toISOString().replace(".000Z", "Z") };

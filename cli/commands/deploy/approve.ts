@@ -202,7 +202,7 @@ async function approveStep(
       );
     }
   };
-  // The request names the revision, so that it cannot apply to one that arrives in the meantime.
+  // The request names the revision, so that it cannot approve a newer one that arrives in the meantime.
   const body = { ...target, skip, waive, reason: options.reason || undefined };
   const collect = { ...context, report: (text: string) => void warnings.add(text) };
   if (confirm) {
@@ -255,7 +255,7 @@ async function describeChanges(
   }
 }
 
-/** Lists the revisions that the step gets, and its clusters. */
+/** Formats the details of an approval or a skip: the step, the revision, what that includes, and the clusters. */
 function listDetails(
   set: ReleaseSet,
   { step, revision }: StepRevision,

@@ -113,7 +113,10 @@ async function runUnpause(args: string[], options: Options, io: CommandIo): Prom
   checkFreezeFlags(selection, options);
   const { freeze: endsFreeze, dryRun, wait } = options;
   const wasFrozen = new Set<string>();
-  /** The Releases that only a selector matches, and whose uninstall waits for the end of their pause. */
+  /**
+   * The keys of the selected Releases that were deleted while paused. Unpausing would uninstall them, so the command
+   * refuses unless the user names them.
+   */
   let deleted = new Set<string>();
   const findFreeze = (object: Pausable | undefined): ReturnType<typeof readFreeze> =>
     readFreeze(object as api.Cluster | undefined, io.clock.now());

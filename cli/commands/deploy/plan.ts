@@ -199,7 +199,8 @@ async function planOnServer(
     printError(`Waiting for plan/${metadata.name}`);
     return await awaitReport(api, metadata.name, limit);
   }).catch((error) => {
-    // A job that has lost its kubeconfig must not pass without dry runs, so the user has to ask for that.
+    // There is no automatic fallback to --local. Otherwise a CI job that has lost its kubeconfig would pass without dry
+    // runs.
     const lacksServer = !hasKubeconfig || error instanceof TransportError ||
       (error instanceof StatusError && error.status.details?.causes?.[0]?.reason === "NotServed");
     if (lacksServer && !existing) {

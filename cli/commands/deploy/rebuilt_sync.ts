@@ -1,4 +1,8 @@
-/** Implements `convoy sync --rebuilt`, which continues the Releases that would change the objects of a lost hub. @module */
+/**
+ * Implements `convoy sync --rebuilt`. After a hub is rebuilt without a backup, each Release waits before it changes
+ * objects that the old hub deployed. This command shows those changes and approves them.
+ * @module
+ */
 import { type Release, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { listOverwrites } from "../../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
@@ -15,7 +19,10 @@ import { diff } from "../inspect/diff.ts";
 
 const REPEAT = "If they wait too, run this command again";
 
-/** Approves exactly the Renders that it has listed. @throws UsageError, Error */
+/**
+ * Prints what each waiting Release would change, asks for confirmation, and approves exactly the printed Renders.
+ * @throws UsageError, Error
+ */
 export async function syncRebuilt(
   selection: Selection,
   options: ChangeOptions & { yes?: boolean },
@@ -54,7 +61,11 @@ export async function syncRebuilt(
   });
 }
 
-/** Sends all requests before it waits for any. One failure does not stop the others. @throws ExitCodeError */
+/**
+ * Approves the pending Render of each Release. It sends all requests before it waits for any rollout, and one failure
+ * does not stop the others.
+ * @throws ExitCodeError
+ */
 async function approveAll(
   { client, clock }: ApiConnection,
   releases: readonly Release[],
@@ -89,7 +100,10 @@ async function approveAll(
   if (failures > 0) throw new ExitCodeError(1, `${failures} of ${formatCount(releases.length, "Release")} failed`);
 }
 
-/** The status names the objects even if the user may not read their values. */
+/**
+ * Describes what the Release would change, with a diff. The names of the objects come from the Release's status, so
+ * they are shown even if the user may not read the diff.
+ */
 async function describeChanges(api: ApiConnection, release: Release): Promise<string> {
   const { metadata: { namespace = "", name }, spec, status } = release;
   const { renderRef, revision } = status!.next!;
@@ -108,7 +122,10 @@ async function describeChanges(api: ApiConnection, release: Release): Promise<st
   return lines.join("\n");
 }
 
-/** A set creates the Releases of a step only when the earlier steps have passed, so they cannot be listed yet. */
+/**
+ * Returns a note that names the ReleaseSets that have yet to create some of their Releases. A set creates the Releases
+ * of a step only when the earlier steps have passed, so this command cannot list those yet.
+ */
 async function describeLaterSteps(
   api: ApiConnection,
   { allNamespaces = false }: Selection,

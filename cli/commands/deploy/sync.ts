@@ -180,7 +180,9 @@ export function addSync(program: Command, io: CommandIo): void {
             if (parent) {
               const command = `convoy wait ${requested.metadata.name} --revision COMMIT`;
               throw new Error(
-                `${describeBrokenParent(requested, parent)}. For a commit to its own files, run "${command}"`,
+                `${
+                  describeBrokenParent(requested, parent)
+                }. To wait for a commit to this Release's own files, run "${command}"`,
               );
             }
             return await waitForRollout(api.client, await members.wait(requested, polling), {

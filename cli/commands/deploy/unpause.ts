@@ -38,7 +38,7 @@ export interface Pausable extends KubeObject {
   spec: Partial<Pick<Release["spec"], "suspend" | "desiredState"> & Pick<Cluster["spec"], "freeze">>;
 }
 
-/** Whether the end of its pause uninstalls the object. */
+/** Whether the object is a Release whose deletion was requested, so that unpausing it would uninstall it. */
 export function isDeletedRelease({ kind, metadata }: KubeObject): boolean {
   return kind === RELEASES.kind && isDeletionRequested({ metadata });
 }
@@ -147,7 +147,10 @@ export async function printUnpausePreview(api: ApiConnection, planned: Pausable,
   }
 }
 
-/** Asks the controller's gates, with the Cluster as the request leaves it. */
+/**
+ * Describes what would happen to a Release once its Cluster is unpaused or unfrozen, using the controller's gates.
+ * @param cluster the Cluster as it would be after the request
+ */
 async function describePending(api: ApiConnection, stored: Release, cluster: Cluster): Promise<string | undefined> {
   const { spec, status = {} } = stored;
   const { mode, conditions: { Applied: { stored: applied } } } = readReleaseState(stored);
@@ -156,7 +159,7 @@ async function describePending(api: ApiConnection, stored: Release, cluster: Clu
   if (!revision) {
     return applied?.reason === "Frozen" ? applied.message : status.source ? undefined : "it is not deployed yet";
   }
-  // The same request can end the wait for a dependency.
+  // Dependencies are ignored here, because the same request may unblock them too.
   const release = { ...stored, spec: { ...spec, dependsOn: [] } };
   const context = createHoldContext(api.client, release, api.clock.now(), isolateRelease(api.client, release, cluster));
   const rendered = { renderRef: "", ...status.next, revision, digest: "" };

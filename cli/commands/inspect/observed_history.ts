@@ -5,7 +5,7 @@ import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { resolveCommit } from "../../wait/commit.ts";
 
-/** Each one takes a request. */
+/** The maximum number of changes to list. Looking up the commit of each one takes a request. */
 const MAX_CHANGES = 20;
 
 export type ObservedChange = NonNullable<NonNullable<ReleaseStatus["next"]>["changedBy"]> & {
@@ -19,7 +19,8 @@ export async function listObservedChanges(client: KubeClient, release: Release):
     const result = attempt.results[1] === "Rejected" ? "Rejected" : "Observed";
     const recorded = attempt === attempts.at(-1) ? release.status?.next?.changedBy : undefined;
     if (recorded) return [{ ...recorded, result }];
-    // The log has the head of each fetch, which can be another team's commit.
+    // The Release records the head commit of each fetch, which may be another team's unrelated commit. So look up the
+    // commit that actually changed the Render.
     return await mapLimit(attempt.first, async (revision) => ({
       revision,
       ...(await resolveCommit(client, release, revision))?.changedBy,

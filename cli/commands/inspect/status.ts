@@ -83,7 +83,7 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
         const warn = (): void =>
           printError("warning: objects are not shown, because you may not get releaseinventories");
         const releases = named.filter(({ resource }) => resource === RELEASES).map(({ name }) => name);
-        // A name usually means a Release, so its other meanings are checked only if there is none.
+        // A bare name usually means a Release. Only if no such Release exists is it checked for other meanings.
         const found = !commit && named.length === 1 && releases[0]?.includes("/") === false
           ? await ignoreNotFound(readReleaseDetails(api, releases[0], warn))
           : undefined;

@@ -228,7 +228,10 @@ async function runAction(action: Action, args: string[], options: Options, io: C
     }));
 }
 
-/** A mistyped name must fail without `--wait` too. The controller checks it for users who may not read the inventory. */
+/**
+ * Throws if the Release's inventory has no matching workload to restart, so that a mistyped name fails even without
+ * `--wait`. For users who may not read the inventory, only the controller checks the name.
+ */
 async function requireWorkload(client: KubeClient, key: ObjectKey, workload: string | undefined): Promise<void> {
   const entries = managedEntries(await readInventory(client, await client.get<Release>(RELEASES, key)));
   const selected = selectRestarted(entries.filter(({ stale }) => !stale), workload);

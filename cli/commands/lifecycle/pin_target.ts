@@ -7,7 +7,7 @@ import { resolveRenderCommit } from "../../wait/commit.ts";
 /** The values of `--revision` that select a Render by its position. */
 const POSITIONS = ["applied", "latest", "previous", "next"];
 
-/** Returns the field with which a request to the subresource `pin` names the Render. */
+/** Resolves the value of `--revision` to the field that the subresource `pin` takes: `revision` or `renderRef`. */
 export async function resolvePinTarget(
   client: KubeClient,
   path: string,
@@ -16,13 +16,15 @@ export async function resolvePinTarget(
   const release = await client.raw<Release>({ method: "GET", path });
   const { status = {} } = release;
   const ref = await resolveRenderCommit(client, release.metadata, text);
-  // The pending Render cannot be pinned, and it has the revision of a retained one if only an image or a value is new.
+  // The pending Render cannot be pinned. If only an image or a value is new, it has the same revision as a retained
+  // Render, so the search skips it in order to find the retained one.
   const isRetained = status.renders?.some(({ revision }) => matchesRevision(revision, ref));
   const { renderRef, revision, valuesRevision, images } = findRender(
     isRetained ? { ...release, status: { ...status, next: undefined } } : release,
     ref,
   );
-  // A pin to a revision selects its newest Render, but other values, images or settings can give it several.
+  // One revision can have several Renders, with different values, images or settings. A pin to a revision selects the
+  // newest of them, so any other one must be pinned by its name.
   const isNewest = status.renders?.findLast((row) => row.revision === revision)?.renderRef === renderRef;
   const namesRevision = !POSITIONS.includes(text) && !text.startsWith("sha256-") &&
     !renderRef.startsWith(`sha256-${text}`);

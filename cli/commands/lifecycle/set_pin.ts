@@ -111,7 +111,10 @@ async function awaitPinnable(set: ReleaseSet, { api, client, timeoutMs }: SetReq
   });
 }
 
-/** A revision that the set has not seen has never run, so nothing is fetched. */
+/**
+ * Returns the ID of the known revision that `text` names, for a rollback. It does not fetch the sources, because a
+ * revision that the set has not seen has never run.
+ */
 async function findPastRevision(client: KubeClient, set: ReleaseSet, text: string): Promise<string> {
   const found = await findOnlyRevision(client, set, text);
   if (found) return found;
@@ -299,7 +302,10 @@ async function findHold(
   return undefined;
 }
 
-/** Returns the pause of a Cluster that lacks a pin, or a freeze that outlasts the deadline. */
+/**
+ * Returns a message if a pinned revision cannot reach one of its Clusters, because that Cluster is paused or is still
+ * frozen at the deadline.
+ */
 async function findClusterHold(
   client: KubeClient,
   set: ReleaseSet,

@@ -32,13 +32,14 @@ export function addVersion(program: Command, print: Print, version: Version): vo
 }
 
 /**
- * Commander accepts the program's flags behind a command too, and would print the version instead of running it.
- * @param args start with the names of the command
+ * Rejects `--version` if it is combined with a command. Commander accepts the program's flags after a command too, and
+ * would print Convoy's version instead of running the command.
+ * @param args the arguments, starting with the names of the command
  * @throws UsageError
  */
 export function rejectVersionFlag(program: Command, args: readonly string[]): void {
   const flag = args.find((word) => /^--(version(=|$)|$)/.test(word));
-  // Any other word may be the value of a flag.
+  // A word that follows another flag may be that flag's value, so it does not count as a command.
   const hasCommand = args.some((word, i) => !word.startsWith("-") && !/^-(?!-version$)[^=]+$/.test(args[i - 1] ?? ""));
   if (!hasCommand || !flag || flag === "--") return;
   const { options } = args.reduce(

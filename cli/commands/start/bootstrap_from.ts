@@ -85,7 +85,7 @@ export async function bootstrapFrom(name: string | undefined, options: FromOptio
 async function readRequest(argument: string | undefined, options: FromOptions): Promise<Request> {
   const cluster = parseReference(options.cluster ?? "");
   if (!cluster.name || cluster.name === HUB_CLUSTER) {
-    throw new UsageError("Cannot use --from without --cluster NAME, the Cluster on which the tool runs");
+    throw new UsageError("Cannot use --from without --cluster NAME, the Cluster on which Argo CD or Flux runs");
   }
   const name = argument ?? deriveRootName(cluster.name);
   if (!/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(name) || name.length > MAX_NAME) {
@@ -158,7 +158,7 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   const kept = isToolGone && existing && path === storedPath && await readStoredObjects(client, existing);
   if (kept) live = { ...live, objects: [...kept, ...live.objects] };
   const entries = new EntryPoints({ ...request, path }, live);
-  // The summary of a read-only Cluster covers its Secrets.
+  // On a read-only Cluster, unreadable Secrets get no warning here, because the summary mentions them.
   warnAboutUnreadable([...live.unreadable.keys()].filter((name) => !lacksSecrets || !/^Secret\b/.test(name)), io);
   const hasSubmodules = tool === argocd;
   const source = await planSource(api, {
@@ -230,7 +230,11 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   io.printError(`Next: change a file${checkout ? "" : " in a clone"}, and run "convoy plan${suffix}".`);
 }
 
-/** After the finish, the tool may be uninstalled. The root and its Secret then have the only copy of the entry points. */
+/**
+ * Returns the entry points that are stored in a root Release, with the hidden values from its Secret filled in. After a
+ * finished migration, Argo CD or Flux may be uninstalled, so this can be the only copy. Returns undefined if the
+ * migration is not finished, or if no value is hidden.
+ */
 async function readStoredObjects(client: KubeClient, { metadata, spec }: Release): Promise<JsonObject[] | undefined> {
   const settings = spec.render.convert!;
   if (!settings.finished || !hasEntryValue(settings.objects)) return undefined;
@@ -293,7 +297,10 @@ function warnAboutUnreadable(unreadable: readonly string[], io: CommandIo): void
   );
 }
 
-/** Moves the values that the repository lacks from the settings to a Secret. */
+/**
+ * Moves the entry point's values that do not occur in the Git repository out of the root's settings and into a Secret,
+ * because they may be credentials.
+ */
 async function splitSettings(
   found: ConvertSettings,
   live: ClusterObjects,
@@ -305,7 +312,8 @@ async function splitSettings(
   await using stack = new AsyncDisposableStack();
   const { switched = [], finished, computed, plugins: stored } = existing?.spec.render.convert ?? {};
   if (stored || plugins) found = { ...found, plugins: { ...stored, ...plugins } };
-  // A template that compares a hidden value could drop an application, which Convoy would then uninstall.
+  // Hiding a value is risky once Convoy deploys applications. A template that compares the value could stop generating
+  // an application, which Convoy would then uninstall.
   const isDeploying = switched.length > 0 || finished !== undefined;
   const { settings, values, readable, lacking = [] } = await extractEntryValues(found, live.objects, async () => {
     const files = checkout ?? await cloneRepository(stack, remote, found.revisions.find((name) => name !== "HEAD"));
@@ -320,7 +328,7 @@ async function splitSettings(
       `warning: ${problem}, and all are hidden. If an application is missing or differs from the cluster, run this command in a checkout`,
     );
   }, isDeploying);
-  // The merge patch would keep the old entries.
+  // Send an empty list, because a merge patch without the field would keep its old entries.
   if (computed) settings.computed ??= [];
   for (const place of readable) {
     io.printError(
@@ -331,7 +339,7 @@ async function splitSettings(
   for (const place of lacking) {
     io.printError(
       `warning: ${place} stays hidden, although a template or a setting needs its value. ` +
-        "To switch the applications that depend on it, move it to Git",
+        "To switch the applications that depend on this value, move it to Git",
     );
   }
   const entries = Object.entries(values).map(([key, value]) => [key, Buffer.from(value).toString("base64")]);
@@ -388,7 +396,7 @@ async function exportObjects(request: Request, options: FromOptions, io: Command
   if (!branch) throw new UsageError("Cannot export without the name of the branch to follow: pass --branch NAME");
   const url = git ?? (secret ? removeCredentials(remote) : toTokenUrl(remote));
   const [, name] = deriveSourceNames(url, branch);
-  // Without a checkout, the default branch is not known. The named one is then the best reading of HEAD.
+  // Without a checkout, the default branch is not known, so HEAD is assumed to mean the selected branch.
   const found = entries.buildSettings(url, branch, branch === (head ?? branch));
   const { settings, secret: values } = await splitSettings(found, live, request, namespace, io);
   if (values) {

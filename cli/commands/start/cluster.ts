@@ -144,7 +144,7 @@ async function registerCluster(
   const clusterId = await readClusterId(target).catch(failOn("target"));
   const other = describeOtherCluster(hub, clusterId);
   if (other && !flags.replace) {
-    throw new Error(`${other}; use another --name, or pass --replace to install its Releases on this one`);
+    throw new Error(`${other}; use another --name, or pass --replace to install its Releases on the context's cluster`);
   }
   if (other) {
     printError(`note: ${other}. Convoy installs its Releases on the new cluster, and leaves the old one as it is`);

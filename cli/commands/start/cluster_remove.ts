@@ -149,7 +149,7 @@ async function requireUnused(client: KubeClient, cluster: KubeObject): Promise<v
   if (users) {
     const fixes = [
       ...sets.length > 0
-        ? ["Remove it from each set's spec.clusters; the set's onUnmatch decides about its Releases"]
+        ? ["Remove it from each set's spec.clusters; the set's onUnmatch decides what happens to its Releases"]
         : [],
       ...releases.length > 0 ? ['"convoy delete NAME --dry-run" shows what deleting a Release would uninstall'] : [],
     ];

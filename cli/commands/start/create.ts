@@ -115,7 +115,7 @@ function describeRelease(
         source: parseReference(sourceName ?? options.source!),
       }) as unknown as Release,
     describeDifferences(existing, release) {
-      // Version 0.5.0 created Releases with keepGenerated.
+      // The comparison ignores keepGenerated, because version 0.5.0 set it on the Releases that it created.
       const [wanted, found] = [release, existing].map(({ spec }) =>
         releaseSpec.parse({ ...spec, render: { ...spec.render, helm: { ...spec.render.helm, keepGenerated: true } } })
       );

@@ -125,7 +125,7 @@ async function checkExisting(
   const live = differsInSource && await ignoreNotFound(client.get<GitRepository>(current.resource, current));
   const { secretRef } = source?.object.spec ?? {};
   const fix = live && secretRef && hasSameUrlAndRef(live, source) && !equalJson(live.spec.secretRef, secretRef)
-    ? `The Secret belongs on its source. Run this, and then repeat the command: kubectl patch ` +
+    ? `The Secret must be set on the Release's source. Run this, and then repeat the command: kubectl patch ` +
       `${current.resource.plural}.${current.resource.group} ${current.name} -n ${namespace} --type merge ` +
       `-p '${JSON.stringify({ spec: { secretRef } })}'`
     : `Correct it with "kubectl edit release ${name} -n ${namespace}", or choose another name`;

@@ -67,7 +67,7 @@ export async function printRequestPreview(
   io: CommandIo,
 ): Promise<void> {
   const { namespace = "", name } = release.metadata;
-  // The server's warnings say why there is none.
+  // If no rollout is planned, the server's warnings already say why.
   const { to } = preview?.rollouts[0] ?? {};
   if (to === undefined) return;
   const side = await readStoredSide(api.client, release, to).catch((error) => {

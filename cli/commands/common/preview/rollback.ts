@@ -13,7 +13,10 @@ import { printRequestPreview } from "./preview_request.ts";
 /** Each preview reads a cluster. */
 const MAX_SHOWN = 3;
 
-/** Names the commits and the versions that go back. @param release the response to the request that has pinned it */
+/**
+ * Prints the commits and the image versions that a rollback of the Release undoes.
+ * @param release the server's response to the rollback request, which has the new pin
+ */
 export async function previewReleaseReturn(api: ApiConnection, release: Release, io: CommandIo): Promise<void> {
   const { spec: { pin }, status = {} } = release;
   const from = activeRender(status)?.renderRef;

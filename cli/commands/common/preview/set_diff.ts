@@ -38,7 +38,8 @@ export async function diffSet(name: string, options: Options, { print, printErro
     }
     const { set, releases } = await awaitSetPreviews(api, key, (set) => resolveOptions(set, options));
     const diff = await collectSetDiff(set, releases, createDiffReader(api, key), resolveOptions(set, options));
-    // Their step already has its revision, so the diff omits them.
+    // These Releases wait for a review before they overwrite existing objects. The diff omits them, because their step
+    // already has its revision, so they are reported as a problem.
     const waiting = releases.filter(({ status }) => status?.overwrites).map(({ metadata }) => metadata.name);
     if (waiting.length === 0) return { set, diff };
     const problem = `${formatNames(waiting)} would change the objects of ${LOST_RELEASE}. ` +

@@ -36,7 +36,7 @@ export interface UninstallPlan {
   /** Unset if the Render cannot be read. */
   hooks: UninstallPreview["hooks"] | undefined;
   holds: string[];
-  /** Whether it is a deletion that would wait for the end of a pause. */
+  /** Whether the plan is for a deletion that cannot uninstall anything until the Release is unpaused. */
   isPaused: boolean;
   /** The Releases of its namespace that read values from the deleted objects. */
   readers: string[];

@@ -54,7 +54,7 @@ export async function unpinRelease(
   const query = { revision: fix, reason: options.reason || undefined };
   const request = { method: "DELETE", path: `${path}/pin`, query } as const;
   const release = await sendAction<Release>(client, request, options, io.printError);
-  // The request fetches, so its response cannot tell this yet.
+  // Unpinning starts a fetch, so the response may not show the newest revision. Wait before describing it.
   if (rollback && !dryRun) {
     const isFetching = !fix && isReconciled(release);
     const synced = isFetching && await warnOnFailure(waitForSync(client, release, brief), io.printError);
@@ -97,7 +97,7 @@ async function findFix(
       const current = await rereadRelease(client, stored, signal);
       if (await hasRendered(client, current, fix, io)) return { done: current };
       const pending =
-        `${failure}: its source has no such revision, or that cannot be rendered. See "convoy status ${name}"`;
+        `${failure}: its source has no such revision, or that revision cannot be rendered. See "convoy status ${name}"`;
       return await resolveCommit(client, current, fix, signal) ? { pending } : { pending, failsIfLasting: pending };
     }, {
       ...limit,

@@ -72,7 +72,7 @@ export async function adjustToLocalPaths(
     if (built.length < results.length && folders.mayHoldApplications(join(root, match))) {
       set.report(
         "spec.template",
-        `${match} may hold Applications, which its Release would deploy, but cannot be built`,
+        `${match} may hold Applications, which its Release would deploy, but the folder cannot be built`,
       );
     }
     const found = built.flatMap(({ objects }) => objects).filter(({ object }) => isReplaced(object));
