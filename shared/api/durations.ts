@@ -1,4 +1,4 @@
-/** Reads durations such as `1h30m`. Client commands import this file, so it has no schema. @module */
+/** Parses durations such as `1h30m`. It imports no schema, so that CLI commands can load it cheaply. @module */
 
 export const DEFAULT_ROLLOUT_TIMEOUT = "5m";
 
@@ -11,7 +11,10 @@ export function durationMs(value: string): number {
   return total;
 }
 
-/** Like {@link durationMs}, for unvalidated text. All of it must match, so that the unsupported "1d12h" is not read as 12 hours. */
+/**
+ * Like {@link durationMs}, but returns undefined unless the whole text is a valid duration. Otherwise "1d12h", whose
+ * unit `d` is not supported, would be read as 12 hours.
+ */
 export function parseDuration(text: string): number | undefined {
   return /^(\d+(\.\d+)?(h|ms|m|s))+$/.test(text) ? durationMs(text) : undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * The record of a root whose spec keeps the values of its entry point, because a manifest has them and would restore them. The
- * root converts as if its spec had references.
+ * Reads the annotation that says which Secret holds the private values of a following root's entry point (see
+ * entry_values.ts). It is for a root whose spec has to keep the values themselves, because the root's manifest contains
+ * them and would restore them. Such a root is still converted as if its spec had references in their place.
  * @module
  */
 import * as z from "zod";
@@ -11,11 +12,13 @@ import type { Release } from "./kinds/types.ts";
 export const ENTRY_REFERENCES = "convoy.kumodo.io/entry-references";
 
 const entryReferences = z.object({
-  /** The digest of the root's UID and `convert.objects` that were checked. */
+  /** The digest of the root's UID and `convert.objects` at the time when they were checked for private values. */
   digest: z.string(),
-  /** A reference is a digest of its value and of this, so that the reader of a plan cannot confirm a guess. */
+  /**
+   * Hashed together with each value to form its reference, so that the reader of a plan cannot test a guessed value.
+   */
   salt: z.string(),
-  /** Each set of values has its own Secret, because the controller may not update one. */
+  /** The name of the Secret. Each set of values gets a new one, because the controller may not update Secrets. */
   secret: z.string().endsWith(ENTRY_VALUES_SUFFIX),
   /** The keys of that Secret. */
   keys: z.array(z.string()),

@@ -1,25 +1,30 @@
 /**
- * The texts of a following root's entry point that are not in its repository. `convoy bootstrap` stores them in a Secret,
- * and leaves references in the root's spec. The conversion passes those on, and each Release resolves its own.
+ * Defines the references that stand in for private values in a following root's entry point. A value is private if the
+ * repository does not contain it. `convoy bootstrap` stores such values in a Secret, and puts references in the root's
+ * spec. The conversion copies the references into the Releases, and each Release resolves its own.
  * @module
  */
 import { stringifyJson } from "../base/json/mod.ts";
 
-/** Starts the reference to a text. Its length is a multiple of 3, so its base64 is constant. */
+/** The prefix of a reference to a string. Its length is a multiple of 3, so it always encodes to the same base64. */
 export const ENTRY_VALUE_PREFIX = "convoy_private_";
 export const ENTRY_VALUES_SUFFIX = "-entry-values";
 /** The fields of `spec.render` in which references are resolved. Nothing else in a spec may contain one. */
 export const ENTRY_VALUE_FIELD = /^(values|variables|patches|commonAnnotations|jsonnet|withoutParameters)$/;
 
 /**
- * Starts the reference to a number, which is a number itself, so that templates and YAML give it the same type. Nine more
- * digits follow. The first is 0 if Helm prints the value without an exponent, and the last is never 0.
+ * The prefix of a reference to a number. Such a reference is itself a number, so that templates and YAML give it the
+ * same type as the value. Nine more digits follow the prefix. The first is 0 if Helm prints the value without an
+ * exponent, and the last is never 0.
  */
 export const ENTRY_NUMBER_PREFIX = "908172";
 /** The reference to a number of up to six digits. */
 export const SHORT_ENTRY_NUMBER = new RegExp(`^${ENTRY_NUMBER_PREFIX}0\\d{8}$`);
 const NUMBER_KEY_PREFIX = `${ENTRY_VALUE_PREFIX}n`;
-/** Starts the reference to what a parent's template has computed from a value. The Secret has it as JSON. */
+/**
+ * The prefix of a reference to a result that a parent's template computed from a private value. The Secret stores the
+ * result as JSON.
+ */
 export const ENTRY_JSON_PREFIX = `${ENTRY_VALUE_PREFIX}j`;
 
 /** Matches a reference, also after a parent's template has changed its case, encoded it or printed it as a float. */
@@ -39,7 +44,7 @@ export function hasEntryValue(value: unknown): boolean {
   return stringifyJson(value).search(ENTRY_VALUE) >= 0;
 }
 
-/** Returns the key in the Secret, which is also the name of a variable. */
+/** Returns the Secret key that holds the value of a reference. The key is also used as a variable name. */
 export function getEntryValueKey(reference: string): string {
   return reference.startsWith(ENTRY_NUMBER_PREFIX) ? NUMBER_KEY_PREFIX + reference : reference;
 }

@@ -44,5 +44,8 @@ export const SECRETS_FROM = "convoy.kumodo.io/secrets-from";
 /** This annotation of an Argo CD or Flux object says that `convoy switch` has stopped it, and how to undo that. */
 export const SWITCH_RECORD = "convoy.kumodo.io/switch";
 
-/** This annotation of a Release has the `status.clusterID` of the Cluster that runs Argo CD or Flux, if that is not its own. */
+/**
+ * A Release annotation that holds the `status.clusterID` of the Cluster on which Argo CD or Flux runs. It is set only
+ * if the Release deploys to a different Cluster.
+ */
 export const TOOL_CLUSTER = "convoy.kumodo.io/tool-cluster";

@@ -1,4 +1,7 @@
-/** Recognizes the expressions of a ReleaseSet. Client commands import this file, so it has no schema. @module */
+/**
+ * Recognizes the `${{ }}` expressions of a ReleaseSet. It imports no schema, so that CLI commands can load it cheaply.
+ * @module
+ */
 
 /** Starts an expression in a ReleaseSet. */
 export const EXPRESSION_START = "${{";

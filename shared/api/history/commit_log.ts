@@ -37,14 +37,14 @@ export interface Attempt {
   last: string[];
   /** The start of a Release's rollout, or a set's revision. */
   id?: string | undefined;
-  /** The abbreviated Render of that rollout. Version 0.5.0 did not record it. */
+  /** The abbreviated name of the Render that the rollout deployed. Convoy 0.5.0 did not record it. */
   render?: string | undefined;
   /** For an observed Render, its changed ConfigMaps and Secrets from which other Releases read values. */
   values?: ChangedValues[] | undefined;
 }
 
 export interface ChangedValues {
-  /** As in `status.references` of a reader. */
+  /** Identifies the ConfigMap or Secret, as in `status.references` of a Release that reads it. */
   reference: string;
   /** The earliest time at which the cluster can have had the change, in ms. */
   since: number;
@@ -76,7 +76,7 @@ export function formatCommitLog(attempts: readonly Attempt[]): string[] {
   });
 }
 
-/** A Render's name ends with its digest. */
+/** Returns the last characters of a Render's name, which are part of its digest. */
 export function abbreviateRender(renderRef: string): string {
   return renderRef.slice(-RENDER_LENGTH);
 }

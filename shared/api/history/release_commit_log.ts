@@ -62,7 +62,10 @@ export function findAttemptEntry(
   return history?.findLast((entry) => identifyRollout(entry) === id);
 }
 
-/** Returns the abbreviated Render of an attempt. For a row of version 0.5.0, only the history may still have it. */
+/**
+ * Returns the abbreviated name of an attempt's Render. Rows written by Convoy 0.5.0 lack it, so it is then looked up in
+ * `status.history`.
+ */
 export function findAttemptRender({ status }: Pick<Release, "status">, attempt: Attempt): string | undefined {
   if (attempt.render || !attempt.id) return attempt.render;
   const entry = findAttemptEntry(status?.history, attempt);
@@ -105,7 +108,7 @@ export function followHistory(
     const known = followed.findLast(({ id }) => id);
     if (known && Date.parse(entry.startedAt) <= readStartTime(known)) continue;
     if (isRollback(entry) || entry.renderRef === history[index - 1]?.renderRef) continue;
-    // After a retirement, a pin installs its earlier Render.
+    // A pinned Release that is reinstalled after a retirement deploys an earlier Render again. That is no new attempt.
     if (release.status!.pin && followed.some(({ render }) => render === abbreviateRender(entry.renderRef))) continue;
     const first = listInputCommits(release, entry);
     const commits = index === history.length - 1 ? [...new Set([...first, ...others])] : first;

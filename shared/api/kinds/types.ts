@@ -59,7 +59,10 @@ export function listValueReferences({ helm, substitute }: RenderOptions = {}): V
   return [...helm?.valuesFrom ?? [], ...substitute?.variablesFrom ?? []];
 }
 
-/** Returns whether the Release's rendered objects can contain data from a Secret, a decrypted file or a ConfigMap that Git lacks. */
+/**
+ * Returns whether the Release's rendered objects can contain data from a Secret, from a decrypted file, or from a
+ * ConfigMap that is not in Git.
+ */
 export function rendersSecrets(
   { spec: { render, convertedFrom } }: { spec: { render?: RenderOptions } & Pick<Release["spec"], "convertedFrom"> },
 ): boolean {

@@ -11,7 +11,7 @@ export interface ShownDiff extends Pick<PlanDiff, "objects" | "text"> {
   releases: PlannedRelease[];
   /** Divides `text`. */
   sections?: DiffSection[] | undefined;
-  /** The name and file of the other tool's object, for a change of its settings. */
+  /** The name and file of an Argo CD or Flux object. Set if the diff shows an edit of that object itself. */
   title?: string | undefined;
   labels?: VersionLabels | undefined;
   /** The diff of the report, if `text` is truncated. */
@@ -29,7 +29,7 @@ interface Part {
   isShownByChild: boolean;
 }
 
-/** Gives each object in the diff of a following root a diff of its own. */
+/** Splits the diff of a following root into one diff for each edited Argo CD or Flux object. */
 export function splitSettings(diff: ShownDiff): ShownDiff[] {
   if (!diff.sections || !diff.releases.some(isRoot)) return [diff];
   let start = 0;

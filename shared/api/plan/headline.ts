@@ -78,7 +78,10 @@ function describeReach(report: PlanReport): string {
   return `${formatCount(length, "Release")} ${length === 1 ? "changes" : "change"}`;
 }
 
-/** An application also changes if only its settings do. One with several sources counts once. */
+/**
+ * Returns a headline such as `2 applications change`. An application also counts if only its Argo CD or Flux object was
+ * edited. An application with several sources counts once.
+ */
 function describeApplications(report: PlanReport): string {
   const origins = report.releases.filter((release) => !isRoot(release)).map(({ origin }) => origin!);
   const listed = new Set(origins.map(({ object }) => getSettingsKey(object!)));

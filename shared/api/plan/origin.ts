@@ -12,24 +12,30 @@ export function readReportOrigin(release: Release): ReportOrigin | undefined {
   return { tool, title, cluster: cluster.name, object: { kind, namespace, name, ...file && { file } } };
 }
 
-/** Whether it stands for a following root, whose diff has the edited objects of the tool. */
+/** Whether a report entry is a following root. Its diff lists the edited Argo CD or Flux objects. */
 export function isRoot({ origin }: { origin?: ReportOrigin | undefined }): boolean {
   return origin !== undefined && !origin.object;
 }
 
-/** Whether all that the report mentions belongs to Argo CD or Flux, so that its readers need not know of Releases. */
+/**
+ * Whether every entry of the report stands for something in Argo CD or Flux. The report can then be worded without
+ * mentioning Releases.
+ */
 export function isFollowed({ releases, notChecked }: PlanReport): boolean {
   const parts = [...releases, ...notChecked.filter(({ subject }) => subject)];
   return parts.length > 0 && parts.every(({ origin }) => origin);
 }
 
-/** Returns the tool's objects that the change edits, by {@link getSettingsKey}. */
+/** Returns the Argo CD or Flux objects that the change edits, keyed by {@link getSettingsKey}. */
 export function listEditedSettings({ releases, diffs }: PlanReport): Map<string, PlanDiff["objects"][number]> {
   const objects = releases.filter(isRoot).flatMap(({ diff = -1 }) => diffs[diff]?.objects ?? []);
   return new Map(objects.map((object) => [getSettingsKey(object), object]));
 }
 
-/** Returns a function that replaces each `Release NAME` in a message, if the report knows the tool's name for it. */
+/**
+ * Returns a function that replaces each `Release NAME` in a message with the application's name in Argo CD or Flux, if
+ * the report has that name.
+ */
 export function createRenamer({ releases, notChecked }: PlanReport): (message: string) => string {
   const titles = new Map<string, string>();
   for (const { namespace, name, origin } of [...releases, ...notChecked.map((one) => ({ ...one, ...one.subject }))]) {
@@ -40,7 +46,10 @@ export function createRenamer({ releases, notChecked }: PlanReport): (message: s
   return (message) => replaceReleaseNames(message, titles);
 }
 
-/** Identifies an object of the tool. The file tells the copies of different clusters apart. */
+/**
+ * Returns a key for an Argo CD or Flux object. It includes the file, because several clusters can each have an object
+ * of the same name.
+ */
 export function getSettingsKey({ kind, namespace, name, file }: NonNullable<ReportOrigin["object"]>): string {
   return JSON.stringify([kind, namespace || "default", name, file]);
 }

@@ -6,18 +6,27 @@ import type { Consequence, PlanDiff, PlannedRelease, PlanObject, PlanReport } fr
 import { createScoper, describeTruncation, type Scoped, toMember } from "./summary.ts";
 import { describeVersionLabels } from "./versions.ts";
 
-/** The consequences that say more than the diff does. If an object has several, the first one counts. */
+/**
+ * Maps the consequence types that override a diff's `change` to the word that is shown instead. If an object has
+ * several of them, the first in this list wins.
+ */
 const EFFECTS = { Reject: "Rejected", Delete: "Deleted", Recreate: "Recreated", Keep: "Kept" } as const;
 
-/** One object, in all Releases that treat it alike. Like the headline, count it once for each of `releases`. */
+/**
+ * One object, grouped across all Releases in which it changes in the same way. To match the totals of the headline,
+ * count it once for each entry of `releases`.
+ */
 export interface PlannedObject extends Scoped {
   /** Unset if the whole Release is rejected. */
   object: PlanObject & { file?: string } | undefined;
-  /** How many earlier objects of its diff have the same name, as those of another tool can in different files. */
+  /**
+   * The number of earlier objects in the same diff that have the same name. Argo CD or Flux objects in different files
+   * can share a name.
+   */
   namesake: number;
   change: PlanDiff["objects"][number]["change"] | typeof EFFECTS[keyof typeof EFFECTS];
   messages: string[];
-  /** Unset if only a consequence names the object. */
+  /** The object's diff. Unset if the object appears in a consequence, but in no diff. */
   diff: SelectedText | undefined;
 }
 
@@ -36,7 +45,10 @@ interface Occurrence extends Pick<PlannedObject, "object" | "namesake" | "change
   key: string;
 }
 
-/** @param withLabels whether the texts include the changes of version labels */
+/**
+ * Lists the objects that the report affects, each with its change and its diff.
+ * @param withLabels whether the diffs include the changes of version labels
+ */
 export function listPlannedObjects(report: PlanReport, withLabels: boolean): PlannedObject[] {
   const texts = report.diffs.map((diff) => selectText(report, diff, withLabels));
   const repeats = describeRepeats(report);
@@ -91,7 +103,10 @@ function getKey(object: PlanObject): string {
   return `${object.group} ${formatObjectRef(object)}`;
 }
 
-/** A consequence names the namespace also if the manifest leaves it to the Release. */
+/**
+ * Returns the key under which the diff lists the object of a consequence. A consequence always names the namespace, but
+ * the diff omits it if the manifest does, so both forms are tried.
+ */
 function findKey(object: PlanObject, keys: ReadonlySet<string>): string {
   return [getKey(object), getKey({ ...object, namespace: "" })].find((key) => keys.has(key)) ?? getKey(object);
 }
@@ -100,7 +115,7 @@ function readEffect([first]: Consequence[]): PlannedObject["change"] {
   return EFFECTS[first!.type as keyof typeof EFFECTS];
 }
 
-/** Prefers a text that is complete. */
+/** Chooses between the full and the brief text of a diff, and prefers one that is not truncated. */
 function selectText(report: PlanReport, diff: PlanDiff, withLabels: boolean): SelectedText {
   const brief = diff.truncated || (!withLabels && !diff.brief?.truncated) ? diff.brief : undefined;
   const { text, truncated } = brief ?? diff;
@@ -111,7 +126,7 @@ function selectText(report: PlanReport, diff: PlanDiff, withLabels: boolean): Se
   };
 }
 
-/** Tells the reviewer which objects need not be read one by one. */
+/** Returns a note for each object whose change is repeated in many others, so that a reviewer can skip the rest. */
 function describeRepeats({ diffs, releases }: PlanReport): Map<PlanObject, string[]> {
   const byDiff = Map.groupBy(releases, ({ diff }) => diff);
   const parts = diffs.flatMap(({ objects, sections = [] }, index) =>

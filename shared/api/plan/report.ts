@@ -55,14 +55,14 @@ export interface ReviewedCommit {
   since?: string | undefined;
 }
 
-/** What a Release stands for in a repository that Argo CD or Flux deploys. */
+/** The Argo CD or Flux application that a Release was converted from. */
 export interface ReportOrigin {
   tool: ConvertedFrom["tool"];
-  /** Such as `shop.web` or `HelmRelease default/web`. For a following root, it is the name of the tool. */
+  /** The application's name, such as `shop.web` or `HelmRelease default/web`. For a following root, the tool's name. */
   title: string;
-  /** For a following root, the cluster on which the tool runs. */
+  /** The application's cluster. For a following root, the cluster on which Argo CD or Flux runs. */
   cluster: string;
-  /** Unset for a following root. */
+  /** The Argo CD or Flux object that defines the application. Unset for a following root. */
   object?: { kind: string; namespace: string; name: string; file?: string };
 }
 
@@ -107,12 +107,17 @@ export interface DiffSection {
   length: number;
   /** Objects with the same change have the same one. */
   digest: string;
-  /** Set for a Release, a ReleaseSet or an object of another tool in which only the inputs of the render change. */
+  /**
+   * Set if the object is a Release, a ReleaseSet or an Argo CD or Flux object, and the change affects only what it
+   * renders from.
+   */
   isInput?: true;
 }
 
 export interface PlanDiff {
-  /** Only the report for an approval has `TakenOver`. Only the diff of a following root has `file`. */
+  /**
+   * The changed objects. `TakenOver` occurs only in the report for an approval, and `file` only for a following root.
+   */
   objects: (PlanObject & { change: "Added" | "Removed" | "Changed" | "TakenOver"; file?: string })[];
   /** What is shown by default, if that is less than `text`. */
   brief?: { text: string; truncated?: boolean; labels?: VersionLabels };
@@ -138,7 +143,10 @@ export interface Gap {
   cause: GapCause;
   object?: PlanObject;
   message: string;
-  /** Set if every plan of this kind has it. People see it once, below the headline, which does not count it. */
+  /**
+   * Set for a gap that all such plans have, such as the lack of dry runs on read-only Clusters. It is shown once below
+   * the headline, and is not counted in the headline.
+   */
   isCaveat?: true;
 }
 
@@ -162,9 +170,9 @@ export interface PlanReport {
   comparedWith?: "Render" | "Cluster";
   /** The number of existing Releases that were examined, including those that do not change. */
   examined: number;
-  /** The roots that follow the repository. Clusters that have none are not covered. */
+  /** The following roots of the repository. The plan does not cover clusters that have no such root. */
   roots?: { namespace: string; name: string }[];
-  /** What a local plan has assumed about branches, and the clusters that follow another one. */
+  /** Notes of a local plan: what it assumed about branches, and which clusters follow a different branch. */
   notes?: string[];
   /** The Releases that change. */
   releases: PlannedRelease[];
@@ -173,8 +181,9 @@ export interface PlanReport {
 }
 
 /**
- * A known rejection ranks first. Otherwise anything unchecked makes the plan incomplete, also if nothing else changes.
- * Caveats and the limitations of a local plan do not, because every such plan has some.
+ * Returns the overall result of a plan. A known rejection makes it `Failing`. Otherwise any unchecked part makes it
+ * `Incomplete`, even if nothing changes. Caveats and the limitations of a local plan are ignored, because every such
+ * plan has some.
  */
 export function readPlanResult({ releases, notChecked, isLocal }: PlanReport): PlanResult {
   if (releases.some(({ consequences }) => consequences.some(({ type }) => type === "Reject"))) return "Failing";

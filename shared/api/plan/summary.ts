@@ -84,7 +84,7 @@ const CAVEATS: Partial<Record<PlanOutcome | "Broken" | NonNullable<PlanReport["c
   Incomplete: "Convoy could not check everything now. A later plan of the same change may pass.",
   Broken: "The change affects an application that already fails to render, so its effect there is unknown.",
   Render:
-    "This compares manifests, without a dry run. The cluster can still reject or protect an object, and one that moves to another Release is not deleted.",
+    "This compares manifests, without a dry run. The cluster can still reject or protect an object, and an object that moves to another Release is not deleted.",
 };
 
 const MAX_ROOT_NAMES = 20;
@@ -170,7 +170,7 @@ export function summarizePlan(report: PlanReport, { isFull = false }: SummaryOpt
   };
 }
 
-/** Returns a function that names some members of a report. */
+/** Returns a function that describes a group of the report's Releases or ReleaseSets, as in `web on prod`. */
 export function createScoper(report: PlanReport): (members: Member[]) => Scoped {
   const withNamespace = new Set(listSubjects(report).map(({ namespace }) => namespace)).size > 1;
   return (members) => ({

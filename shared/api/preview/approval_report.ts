@@ -157,7 +157,10 @@ export function omitListedCommits(report: StepReport, { commits }: CommitRange):
 function noteHeldDeletions({ consequences }: ReleaseReview, holder: Release | undefined): Consequence[] {
   if (!holder || !consequences.some(({ type }) => type === "Delete")) return [];
   const cause = `Release ${holder.metadata.name} keeps removed objects for ${formatNames(holder.status!.heldBy!)}`;
-  return [{ type: "Note", message: `${cause}. This step deletes those only after that Release has` }];
+  return [{
+    type: "Note",
+    message: `${cause}. This step deletes those objects only after that Release has deleted them`,
+  }];
 }
 
 /** The review of a Release cannot know what a Release that does not exist yet takes from it. */

@@ -96,9 +96,9 @@ type PendingStep = StepStatus & { pending: NonNullable<StepStatus["pending"]> };
 
 const CONCURRENCY = 6;
 const MAX_LISTED = 5;
-/** In a message about several Releases, this stands for the name and the namespace of the first one. */
+/** A placeholder in a message about several Releases. It is replaced with the name and namespace of the first one. */
 const FIRST_RELEASE = "{release}";
-export const UNKNOWN_BASE = "The commits and changes are counted from the backup. " +
+export const UNKNOWN_BASE = "The commits and changes are counted from the state that was restored from a backup. " +
   `To compare with the cluster, run "convoy diff ${FIRST_RELEASE} --from live --revision next"`;
 const UNKNOWN_STATE = "the Release was restored from a backup, so its cluster may not run the step's revision. " +
   `To compare with the cluster, run "convoy diff ${FIRST_RELEASE}"`;
@@ -318,7 +318,7 @@ function listCommits({ status }: ReleaseSet, steps: readonly StepStatus[], revis
   const known = new Set(running.map(identify));
   const commits = all.slice(newest, Math.max(oldest, newest + 1))
     .filter((other) => mayInclude(all[newest]!, other)).flatMap(toCommits);
-  // The set and its parent can read one commit through two sources.
+  // The set and its parent can read the same commit through different sources, so duplicates are removed.
   const added = commits.filter((commit) => !known.has(identify(commit)));
   const toKey = (commit: Commit): string => commit.subject && parseCommit(commit.revision) || identify(commit);
   return [...new Map(added.map((commit) => [toKey(commit), commit])).values()]

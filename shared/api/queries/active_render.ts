@@ -43,10 +43,10 @@ export function rollbackRender(status: ReleaseStatus | undefined): RenderRow | u
 type UndoneRender = Pick<RenderRow, "renderRef" | "revision">;
 
 export interface OpenRollback {
-  /** The value of {@link FIX_CONFIRMED} that ends it. */
+  /** The value to which the annotation {@link FIX_CONFIRMED} must be set to end this rollback. */
   id: string;
   undone: UndoneRender[];
-  /** The first of `undone`, which the source had last. */
+  /** The first entry of `undone`, which is the last Render that the source produced before the rollback. */
   replaced: UndoneRender;
 }
 

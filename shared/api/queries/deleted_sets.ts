@@ -9,7 +9,7 @@ export function isReleaseSet({ group, kind }: { group?: string | undefined; kind
   return group === GROUP && kind === RELEASE_SETS.kind;
 }
 
-/** Returns a sentence without its period. */
+/** Says which Releases the removal of a ReleaseSet deletes or uninstalls, as a sentence without a final period. */
 export function describeSetRemoval({ set, releases, uninstalled, orphaned }: SetRemoval): string {
   const effects = [
     orphaned > 0 && `deletes ${formatCount(orphaned, "Release")} whose objects stay`,

@@ -14,12 +14,16 @@ export function isOrphaned({ metadata, spec }: Pick<Release, "metadata" | "spec"
 }
 
 /**
- * The annotation that a parent or a set writes instead of deleting a Release that is paused, or that can hand over only some
- * of its objects, because a revert cannot undo a deletion. Its value is the Release's UID, so that a manifest cannot claim to have passed the limits on deletions.
+ * The annotation with which a parent or a ReleaseSet marks a Release that it will delete later. It postpones the
+ * deletion of a Release that is paused, or that can hand over only some of its objects, because a revert could not undo
+ * a real deletion. The value is the Release's UID, so that a manifest cannot set the annotation to bypass the limits on
+ * deletions.
  */
 export const DELETION_POSTPONED = "convoy.kumodo.io/deletion-postponed";
 
-/** Whether its parent or set deletes the Release as soon as nothing holds the uninstall. */
+/**
+ * Whether the Release's parent or set has postponed its deletion, and will delete it once nothing blocks the uninstall.
+ */
 export function isDeletionPostponed({ metadata: { annotations, uid } }: Pick<Release, "metadata">): boolean {
   return uid !== undefined && annotations?.[DELETION_POSTPONED] === uid;
 }
@@ -29,7 +33,7 @@ export function isDeletionRequested(release: Pick<Release, "metadata">): boolean
   return release.metadata.deletionTimestamp !== undefined || isDeletionPostponed(release);
 }
 
-/** Whether a parent or a set has to postpone the deletion of the Release, whose pause would hold the uninstall. */
+/** Whether a parent or a set must postpone deleting the Release, because it is paused and so could not uninstall. */
 export function mustPostponeDeletion(release: Release): boolean {
   const { metadata, spec, status } = release;
   return spec.suspend && !metadata.deletionTimestamp && !isOrphaned(release) && !isHubOnly(release) &&

@@ -1,6 +1,8 @@
 import type { ClusterSpec } from "../kinds/cluster.ts";
 
-/** The value of each rate limit field if only the other is set. Version 0.1.0 stored them as defaults. */
+/**
+ * The value that `qps` or `burst` takes if a Cluster sets only the other one. Convoy 0.1.0 stored these as defaults.
+ */
 export const RATE_LIMIT_FALLBACKS = { qps: 50, burst: 100 } as const;
 
 /** Returns a Cluster's fixed rate limit, or undefined if it has none. */

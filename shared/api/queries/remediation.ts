@@ -64,7 +64,7 @@ export function describeRemediation({ spec, status = {} }: Release): string | un
   const ofLimit = limit < 0 ? "" : ` of ${limit}`;
   if (rollback) {
     const [failed, to] = describeSides(status, nameFailedSide(status), nameSide(status, rollback));
-    return `Returned to ${to} after ${failed} failed. A new revision or a sync ends this`;
+    return `Returned to ${to} after ${failed} failed. A new revision or a sync ends this automatic rollback`;
   }
   if (nextRetryAt) {
     const number = status.interruptedBy === "Remediation" ? retries : retries + 1;

@@ -34,7 +34,10 @@ export function hasPruneRequest(
   return pruneToken(status) !== undefined && listed.includes(formatRequest(status, request));
 }
 
-/** Returns the new value of {@link PRUNE_CONFIRMED}. A confirmation covers only the sets that the status lists. */
+/**
+ * Returns the value of the annotation {@link PRUNE_CONFIRMED} with the request added. A confirmation covers only the
+ * removed ReleaseSets that are listed in `status.unconfirmedSets`.
+ */
 export function addPruneRequest(release: Release, request: PruneRequest): string {
   const { status = {} } = release;
   const listed = release.metadata.annotations?.[PRUNE_CONFIRMED]?.split(",") ?? [];

@@ -8,7 +8,10 @@ import { RESTORED } from "../resources.ts";
 /** Setting this Release annotation to "true" accepts the changes that `RestoreBlocked` reports. */
 export const RESTORE_CONFIRMED = "convoy.kumodo.io/restore-confirmed";
 
-/** The fetch annotation with which a restored ReleaseSet asks for the sources that its rollback waits for. */
+/**
+ * A value of the annotation `FETCH_REQUESTED_AT`. A ReleaseSet that was restored from a backup sets it on each
+ * GitRepository that has to be fetched before the set can roll back.
+ */
 export const ROLLBACK_FETCH = "rollback-after-restore";
 
 const restoreState = z.object({

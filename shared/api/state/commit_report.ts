@@ -26,9 +26,9 @@ export const PLACEMENTS = {
   Failed: "failed",
   RolledBack: "rolled back",
   RollingBack: "rolling back",
-  /** The cluster can have parts of both versions. */
+  /** The rollback has failed, so the cluster may run parts of both versions. */
   RollbackFailed: "rollback failed",
-  /** The cluster has returned to a Render of which version 0.5.0 has left no record. */
+  /** The cluster has returned to an earlier Render whose commit is unknown, because Convoy 0.5.0 did not record it. */
   Unknown: "unknown",
   /** A later commit has returned the cluster to what it had before this one. */
   Reverted: "reverted",
@@ -48,17 +48,20 @@ export interface CommitClusters {
   names: string[];
   count: number;
   state: Placement;
-  /** When they reached the state. For `Deployed`, it is when they got this commit, whatever they run now. */
+  /** When the clusters reached `state`. For `Deployed`, when they got this commit, even if they now run a later one. */
   since?: string | undefined;
   /** The later commit to the application that they run, which includes this one. For `Reverted`, it is the revert. */
   laterCommit?: CommitInfo | undefined;
-  /** For `Deployed`, when they got `laterCommit`. It is unset if that commit needed no rollout there. */
+  /** For `Deployed`, when the clusters got `laterCommit`. Unset if that commit needed no rollout there. */
   laterSince?: string | undefined;
   /** The chart and the images that they have now. */
   version: string;
-  /** Whether a rollback that removes the commit is requested, but has not started on them. */
+  /** Whether a rollback that removes the commit is requested, but has not started on these clusters. */
   awaitsRollback?: boolean | undefined;
-  /** Whether they are not due to get the commit, because their Releases are retired, being deleted or only observe. */
+  /**
+   * Whether these clusters are not expected to get the commit, because their Releases are retired, are being deleted or
+   * only observe.
+   */
   isExempt?: boolean | undefined;
   /** Why one of them is failing now. */
   problem?: string | undefined;
@@ -68,7 +71,7 @@ export interface CommitApplication {
   kind: "Release" | "ReleaseSet";
   namespace: string;
   name: string;
-  /** The name of a converted Release in its tool, with its Cluster. */
+  /** For a converted Release, its name in Argo CD or Flux and its Cluster, such as `shop.web on prod`. */
   title?: string | undefined;
   state: Exclude<Placement, "Stopped"> | "Superseded" | "Removed";
   /** What the commit waits for, or why it has failed. */
@@ -84,7 +87,7 @@ export interface CommitApplication {
 export interface CommitReport extends CommitInfo {
   /** A GitRepository that has the commit. */
   repository?: { namespace: string; name: string } | undefined;
-  /** The later commit of the branch that reverts it, whether or not a cluster has that yet. */
+  /** The later commit on the branch that reverts this commit, whether or not it is deployed yet. */
   revertedBy?: CommitInfo | undefined;
   /** The most urgent first. */
   applications: CommitApplication[];
@@ -104,7 +107,7 @@ export interface MergeInfo {
 export interface OtherBranch extends MergeInfo {
   /** The first ten of `count` applications. */
   names: string[];
-  /** The {@link CommitApplication.title} of those that have one, by name. */
+  /** Maps entries of `names` to their {@link CommitApplication.title}, if they have one. */
   titles?: Record<string, string> | undefined;
   count: number;
 }
@@ -151,7 +154,10 @@ export function describePlacement(
   return awaitsRollback ? `${text} (rollback waits)` : text;
 }
 
-/** Returns the time that belongs to {@link describePlacement}, and that of the commit's own rollout if it is another. */
+/**
+ * Returns the time to show next to the text of {@link describePlacement}. If the clusters have moved on to a later
+ * commit, `since` is when they got that one, and `firstDeployedAt` is when they got this one.
+ */
 export function readPlacementTimes(
   { state, laterCommit, since, laterSince }: CommitClusters,
 ): { since: string | undefined; firstDeployedAt?: string | undefined } {

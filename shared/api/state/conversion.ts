@@ -8,7 +8,10 @@ export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo
 /** The reason of `InSync` while the cluster rejects a manifest that the other tool deploys. */
 export const MANIFEST_REJECTED = "ManifestRejected";
 
-/** The reason of `InSync` while the objects match, but the other tool has not deleted one that was removed from Git. */
+/**
+ * The reason of the `InSync` condition if the objects match, but Argo CD or Flux has not deleted an object that was
+ * removed from Git.
+ */
 export const UNPRUNED = "Unpruned";
 
 /** The API groups of the tools' objects that deploy, by kind. */
@@ -29,7 +32,7 @@ export function formatOrigin({ kind, namespace, name }: Pick<ConvertedFrom, "kin
  */
 export function readApplicationName({ metadata, spec }: Pick<Release, "metadata" | "spec">): string | undefined {
   const from = spec.convertedFrom;
-  // The Releases of a set share one ApplicationSet.
+  // All Releases of a set are converted from the same ApplicationSet, so its name identifies none of them.
   if (!from || metadata.labels?.[RELEASE_SET]) return undefined;
   if (from.kind !== "Application") return formatOrigin(from);
   const { namespace, name } = from;
@@ -47,7 +50,10 @@ export function readPlacedName(application: Release | ReleaseSet | undefined): s
   return formatPlacedName(readApplicationName(application as Release), (application as Release).spec.cluster.name);
 }
 
-/** Returns a distinct name for each Release of a root, by the Release's name. Only an ambiguous one is extended. */
+/**
+ * Maps the name of each Release of a root to a unique display name. That is the application's name, followed by the
+ * cluster or the Release's name if it would otherwise be ambiguous.
+ */
 export function nameApplications(releases: readonly Release[]): Map<string, string> {
   const names = new Map<string, string>();
   for (const [title, same] of Map.groupBy(releases, (one) => readApplicationName(one) ?? one.metadata.name)) {

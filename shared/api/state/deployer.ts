@@ -11,15 +11,21 @@ import { formatNamespaceFlag } from "./namespace_flag.ts";
 export const NO_DEPLOYER = "NoDeployer";
 
 export type Deployer =
-  /** That includes manual sync, a suspension by a user, and an object that the tool has yet to create. */
+  /**
+   * Argo CD or Flux deploys the application. This also holds if it syncs manually, if a user has suspended it, or if
+   * the tool has yet to create the application's object.
+   */
   | { type: "Tool" }
   | { type: "Convoy" }
-  /** A switch has stopped the tool's object, and the Release only observes. */
+  /** `convoy switch` has stopped the Argo CD or Flux object, but the Release still only observes. */
   | {
     type: "Neither";
-    /** Whether a command is working on the object. */
+    /** Whether a `convoy switch` of the object is in progress. */
     isSwitching: boolean;
-    /** False during a switch, and for a parent that a finish has left to no tool on purpose. */
+    /**
+     * Whether a user has to continue or undo the switch. False while it is in progress, and for a parent that
+     * `convoy switch --finish` has stopped on purpose.
+     */
     needsAttention: boolean;
   }
   /** The tool's object cannot be read, or has not been read yet. */
@@ -28,17 +34,17 @@ export type Deployer =
 type ToolObject = Pick<NonNullable<ReleaseStatus["toolObject"]>, "state" | "switch">;
 
 /**
- * Combines `spec.observeOnly` with the state of the tool's object.
- * @param object a newer reading than that in the status
+ * Returns who deploys the application, based on `spec.observeOnly` and the state of the Argo CD or Flux object.
+ * @param object the state of that object, if the caller has a newer one than `status.toolObject`
  */
 export function readDeployer(
   { spec: { convertedFrom, observeOnly }, status }: Pick<Release, "spec" | "status">,
   object: ToolObject | undefined = status?.toolObject,
 ): Deployer {
   const state = object?.state ?? "Unreadable";
-  // Only a converted Release holds its applies back for an object that runs.
+  // A converted Release applies nothing while the tool's object still runs. Any other Release applies regardless.
   if (!observeOnly) return { type: convertedFrom && (state === "Active" || state === "Detached") ? "Tool" : "Convoy" };
-  // No switch stops the Applications of an ApplicationSet that has no single Releases.
+  // An ApplicationSet that is not converted to one Release per Application is never stopped by a switch.
   if (convertedFrom && !DEPLOYER_GROUPS.has(convertedFrom.kind)) return { type: "Tool" };
   if (state === "Unreadable") return { type: "Unknown" };
   // A detached object applies its old spec, so a commit to the spec is deployed by neither tool.
@@ -46,7 +52,7 @@ export function readDeployer(
   return { type: "Neither", isSwitching: object!.switch === "InProgress", needsAttention: !object!.switch };
 }
 
-/** Whether the Release is known to replace an object of another tool, so that reports name its deployer. */
+/** Whether the Release is known to replace an Argo CD or Flux object. Reports then say which tool deploys it. */
 export function isMigrating({ spec, status }: Pick<Release, "spec" | "status">): boolean {
   return spec.convertedFrom !== undefined || (spec.observeOnly === true && status?.toolObject !== undefined);
 }
@@ -58,7 +64,7 @@ export function getToolName({ spec, status }: Pick<Release, "spec" | "status">):
   return tool ? TOOL_NAMES[tool] : "another tool";
 }
 
-/** Returns a sentence without a period, such as `Neither Flux nor Convoy deploys the objects`. */
+/** Says which tool deploys `subject`, as in `Neither Flux nor Convoy deploys the objects`, without a final period. */
 export function formatDeployment({ type }: Deployer, tool: string, subject: string): string {
   if (type === "Unknown") return `It is unknown whether ${tool} deploys ${subject}`;
   return `${type === "Neither" ? `Neither ${tool} nor Convoy` : type === "Tool" ? tool : "Convoy"} deploys ${subject}`;
@@ -70,7 +76,7 @@ export function lacksDeployer(release: Pick<Release, "spec" | "status">): boolea
   return deployer.type === "Neither" && deployer.needsAttention;
 }
 
-/** Returns the commands that continue and that undo the switch of a Release, without its namespace. */
+/** Returns the commands that continue and that undo the switch of a Release. They have no namespace flag. */
 export function getSwitchCommands({ metadata, status }: Release): { continue: string; undo: string } {
   const root = status?.toolObject?.parent && metadata.annotations?.[OWNER_ANNOTATION]?.split("/").at(-1);
   return root
@@ -99,7 +105,10 @@ export function describeDeployer(release: Release): string {
   return `${text}. Continue the switch with "${commands.continue}${flag}", or undo it with "${commands.undo}${flag}"`;
 }
 
-/** Says what to do instead of a lifecycle action, which an observing Release refuses. The text follows a colon. */
+/**
+ * Explains why an observing Release refuses a lifecycle action, and what to do instead. Callers put the text after a
+ * colon.
+ */
 export function explainRefusedAction(release: Release, isRollback: boolean): string {
   const { metadata: { name }, spec: { convertedFrom }, status } = release;
   const cause = describeDeployer(release);
@@ -116,18 +125,24 @@ export function explainRefusedAction(release: Release, isRollback: boolean): str
   return `${cause}. ${instead}. To let Convoy deploy them from now on, run "convoy switch ${name}${flag}"`;
 }
 
-/** Whether the tool deploys a switched application again, although no user has undone the switch. */
+/**
+ * Whether Argo CD or Flux has resumed deploying an application that was switched to Convoy, although no user has undone
+ * the switch.
+ */
 export function hasReturnedToTool(release: Release): boolean {
   const { observeOnly, convertedFrom } = release.spec;
   return readDeployer(release).type === "Tool" && (!observeOnly || convertedFrom?.lapsedSwitch !== undefined);
 }
 
-/** Returns a sentence without a period that names the command for an application that has returned to its tool. */
+/**
+ * Tells the user how to switch an application to Convoy again after Argo CD or Flux has resumed deploying it. The
+ * sentence has no final period.
+ */
 export function describeNewSwitch(release: Release): string {
   return `To switch it again, run "convoy switch ${release.metadata.name}${formatNamespaceFlag(release)}"`;
 }
 
-/** Presents an application that lacks a deployer like a failed condition. */
+/** If no tool deploys the application and a user has to act, returns that problem in the form of a False condition. */
 export function findDeployerFault(
   release: Release,
 ): { type: string; status: "False"; reason: string; message: string; lastTransitionTime: string } | undefined {

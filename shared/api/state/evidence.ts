@@ -39,7 +39,10 @@ export interface Evidence {
   hasFailingPods?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
-  /** What another rollout controller, such as Flagger, waits for on purpose, or the lost node that blocks an update. */
+  /**
+   * Set while the rollout waits for something expected: another rollout controller, such as Flagger, that pauses on
+   * purpose, or a lost node that blocks an update.
+   */
   controllerWait?: { message: string; isTimed: boolean; isForNode?: boolean } | undefined;
   difference?: { message: string; isInPods: boolean } | undefined;
   workloads?: {

@@ -1,11 +1,16 @@
-/** Decides how long a Release waits where the tool that it replaces has no time limit. @module */
+/** Extends the rollout timeout of a converted Release whose Argo CD or Flux object had no time limit. @module */
 import { DEFAULT_ROLLOUT_TIMEOUT } from "../durations.ts";
 import type { Release } from "../kinds/types.ts";
 
-/** A retry would interrupt a slow migration, so only a hook or a rollout that hangs should reach this limit. */
+/**
+ * The limit is long, so that only a hook or a rollout that hangs reaches it. A retry would interrupt a slow migration.
+ */
 const EXTENDED_LIMIT_MS = 3_600_000;
 
-/** Returns the limit in ms up to which `spec.timeout` is extended, if it is. A timeout that a user has changed is not. */
+/**
+ * Returns the limit in ms up to which `spec.timeout` is extended. Returns undefined if the other tool had a time limit,
+ * or if a user has changed `spec.timeout` from its default.
+ */
 export function getExtendedLimit({ spec }: Pick<Release, "spec">): number | undefined {
   return spec.convertedFrom?.noTimeout && spec.timeout === DEFAULT_ROLLOUT_TIMEOUT ? EXTENDED_LIMIT_MS : undefined;
 }

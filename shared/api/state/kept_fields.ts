@@ -1,4 +1,4 @@
-/** Describes the fields that the cluster cannot change back. @module */
+/** Builds the warnings about fields that keep their live value because the cluster cannot change them back. @module */
 import type { ReleaseStatus } from "../kinds/release_status.ts";
 
 export function describeKeptFields(fields: readonly string[]): string {

@@ -1,9 +1,12 @@
-/** Gives the revisions in messages the names under which the pages and commands show those versions. @module */
+/** Makes messages name a version by the same commit as the web UI and the CLI do (see named_version.ts). @module */
 import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { parseCommit } from "../queries/revision.ts";
 import { findVersion } from "./named_version.ts";
 
-/** Names a Render of the latest rollout. Any other one has no name in the history yet, and keeps its revision. */
+/**
+ * Returns the revision to show for a Render. For the Render of the latest rollout, that is the last commit that changed
+ * its inputs. Any other Render is not in the history yet, so its own revision is returned.
+ */
 export function nameRender(
   { release, status }: { release: Release; status: NonNullable<Release["status"]> },
   { renderRef, revision }: { renderRef: string; revision: string },
@@ -12,15 +15,16 @@ export function nameRender(
   return findVersion({ ...release, status }, { renderRef, revision }).revision;
 }
 
-/** Names the last Render that was fully applied. */
+/** Returns the revision to show for the last Render that was fully applied. */
 export function nameAppliedRender(release: Release): string | undefined {
   const { source, renderRef = "" } = release.status ?? {};
   return source && findVersion(release, { renderRef, revision: source.revision }).revision;
 }
 
 /**
- * Replaces the commits to which a set has pinned its Releases with those that name its revisions. A Release learns that
- * name only when its rollout starts, so the message of one that waits or cannot render has the pinned commit.
+ * In a message, replaces each commit to which a set has pinned its Releases with the last commit that changed the
+ * revision's inputs. A Release learns the latter only when its rollout starts, so a Release that waits or cannot render
+ * reports the pinned commit.
  */
 export function nameCommits({ status }: Pick<ReleaseSet, "status">, message: string): string {
   const all = (status?.revisions ?? []).flatMap((

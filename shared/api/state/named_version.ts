@@ -1,4 +1,4 @@
-/** Finds the version under which users know a Render of a Release. @module */
+/** Finds the version to show for a Render of a Release, which is the last commit that changed its inputs. @module */
 import { type HistoryEntry, withChangingCommit } from "../history/mod.ts";
 import type { Release } from "../kinds/types.ts";
 import { activeRender } from "../queries/active_render.ts";
@@ -12,11 +12,14 @@ export function findVersion({ status }: Release, render: RenderKey): NamedVersio
   const { history = [], next } = status ?? {};
   const rollouts = history.filter(({ renderRef }) => renderRef === render.renderRef);
   const own = rollouts.findLast(({ revision }) => revision === render.revision);
-  // A pending revert has the Render of an earlier commit.
+  // A pending revert has the same Render as an earlier commit, and must not be named after that commit's rollout.
   return withChangingCommit(render === next ? own ?? render : own ?? rollouts.at(-1) ?? render);
 }
 
-/** Like {@link readRevision}, but returns the commit that names that version. A rollout counts once it is applied. */
+/**
+ * Like {@link readRevision}, but returns the last commit that changed the inputs of that revision. The result changes
+ * only once a rollout is applied.
+ */
 export function readAppliedName(release: Release): string | undefined {
   const { spec, status } = release;
   const revision = readRevision(release);
@@ -25,7 +28,10 @@ export function readAppliedName(release: Release): string | undefined {
   return status!.renderRef ? findVersion(release, { revision, renderRef: status!.renderRef }).revision : revision;
 }
 
-/** Returns the revision that names what the Release has deployed, or what an observing one is compared with. */
+/**
+ * Returns the revision to show for the Release's active Render. For an observing Release, it uses the Render that the
+ * cluster is compared with.
+ */
 export function readNamedRevision(release: Release): string | undefined {
   const { status } = release;
   const render = status?.observedSince ? status.next : activeRender(status);

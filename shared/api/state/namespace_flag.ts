@@ -1,4 +1,4 @@
-/** Makes a suggested command act on the intended object. @module */
+/** Formats the `-n` flag for the commands that messages suggest. @module */
 
 /** Returns the flag that a suggested command needs outside the default namespace, with a leading space. */
 export function formatNamespaceFlag({ metadata }: { metadata?: { namespace?: string | undefined } }): string {

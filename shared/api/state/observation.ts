@@ -1,4 +1,8 @@
-/** Classifies an application of a following root. Commands and pages only format the answer. @module */
+/**
+ * Decides whether an application of a following root matches Git, and whether it has a problem on the cluster. The CLI
+ * and the web UI only format the result.
+ * @module
+ */
 import { MANIFEST_REJECTED } from "./conversion.ts";
 import { findDeployerFault } from "./deployer.ts";
 import { hasNothingToCheck } from "./questions.ts";
@@ -13,7 +17,10 @@ import type { ReleaseState, StoredCondition } from "./release_state.ts";
  */
 export type Comparison = "Matching" | "Differing" | "Pending" | "Unconverted" | "Unregistered" | "Blocked";
 
-/** The two parts are independent: the other tool keeps deploying what Convoy cannot render. */
+/**
+ * The state of an observed application. `obstacle` and `fault` are independent, because Argo CD or Flux keeps deploying
+ * an application that Convoy cannot render.
+ */
 export interface Observation {
   comparison: Comparison;
   /** Why Convoy cannot compare the application. That says nothing about the application itself. */
@@ -26,7 +33,8 @@ export function classifyApplication(state: ReleaseState): Observation {
   const { release, conditions: { InSync: { current: inSync }, Healthy: { current: healthy } } } = state;
   const { comparison, obstacle } = compare(state);
   const isRejected = comparison === "Differing" && inSync?.reason === MANIFEST_REJECTED;
-  // The objects of an earlier Render are also missing if the tool has deployed a commit that Convoy cannot render.
+  // If Convoy cannot render the commit that the tool has deployed, objects of the earlier Render may be missing for a
+  // good reason. Only degraded objects then count as unhealthy.
   const isUnrendered = obstacle?.status === "False" || obstacle?.reason === SECRET_UNREADABLE;
   const isUnhealthy = healthy?.status === "False" &&
     (!isUnrendered || release.status?.healthSummary?.degraded !== 0);

@@ -23,8 +23,9 @@ import {
 } from "./release_state.ts";
 
 /**
- * The most urgent first. `Paused` is a state that a user requested. An observing Release is `Differing` instead of
- * `Drifted`. An application that another tool deploys is `Uncompared` instead of `Failing` if only Convoy has an error.
+ * The overall states, with the most urgent first. `Paused` is a state that a user requested. An observing Release is
+ * `Differing` instead of `Drifted`. An application that another tool deploys is `Uncompared` instead of `Failing` if
+ * only Convoy has an error.
  */
 export const OVERALL_STATES = [
   "Failing",
@@ -110,7 +111,7 @@ function showCondition({ type, freshness, stored, staleCause }: ConditionState, 
   const { status, reason, message } = stored;
   if (freshness === "Current") return { type, status, reason, message };
   if (freshness === "OtherRender") return { type, ...AWAITED_RESULT };
-  // A deletion raises the generation too.
+  // Deleting a Release also raises its generation, which must not be reported as a change of the spec.
   if (release.metadata.deletionTimestamp) {
     return { type, status: "Unknown", reason: "Pending", message: "Not reported since the Release was deleted" };
   }
@@ -182,7 +183,10 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
   return message ? { overall: "Waiting", cause: { ...cause, reason: "Progressing", message } } : { overall: "Ready" };
 }
 
-/** Whether the last lifecycle action is a rollback whose pin has ended, or a rollout has started and succeeded since. */
+/**
+ * Whether the last lifecycle action is out of date: it is a rollback whose pin has ended, or a later rollout has
+ * succeeded.
+ */
 function isActionSuperseded({ release }: ReleaseState): boolean {
   const { status } = release;
   if (status?.lifecycle?.action === "Rollback" && describeUndone(release, status)) return true;

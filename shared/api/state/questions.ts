@@ -38,8 +38,8 @@ export function describeUnhealthy(state: ReleaseState): string | undefined {
 export function describeNotReady(state: ReleaseState, until: Milestone = "Healthy"): string | undefined {
   const { release: { metadata, spec }, conditions: { Applied: applied, RolloutSucceeded: { stored: rollout } } } =
     state;
-  // Another tool applies the objects, so only their health is known. For a converted Release, a gate of its own waits
-  // until that tool has applied them.
+  // Another tool applies the objects of an observing Release, so only their health is known. For a converted Release, a
+  // separate gate waits until that tool has applied them.
   if (spec.observeOnly) return until === "Applied" && spec.convertedFrom ? undefined : describeUnhealthy(state);
   const flag = formatNamespaceFlag(state.release);
   if (spec.suspend) return `it is paused by spec.suspend; convoy unpause ${metadata.name}${flag} ends that`;
@@ -115,7 +115,9 @@ export function needsSync(release: Pick<Release, "metadata" | "spec" | "status">
     isRolledBack(release, renderRef);
 }
 
-/** Why a new Release waits before it changes objects. It follows the words "objects of". */
+/**
+ * Part of the message that says why a new Release waits before it changes objects. It follows the words "objects of".
+ */
 export const LOST_RELEASE = "a Release that this hub does not have, and that may have been rolled back or held";
 
 export function listOverwrites({ objects, count }: NonNullable<NonNullable<Release["status"]>["overwrites"]>): string {
@@ -159,7 +161,7 @@ export function isReachedBySet(release: Release): boolean {
   return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);
 }
 
-/** Returns why the spec no longer has the state that the last lifecycle action requested, if that is so. */
+/** If the spec no longer requests what the last lifecycle action asked for, returns the explanation. */
 export function describeUndone(
   { spec }: Release,
   { lifecycle, pin }: NonNullable<Release["status"]>,

@@ -1,8 +1,10 @@
-/** Answers questions about a Cluster of `convoy cluster add --read-only`. @module */
+/** Helpers for read-only Clusters, which `convoy cluster add --read-only` creates. @module */
 import { quoteForShell } from "../../base/format/mod.ts";
 import type { Cluster } from "../kinds/types.ts";
 
-/** The annotation of such a Cluster. Its value is the kubeconfig context from which the Cluster was added. */
+/**
+ * The annotation that marks a read-only Cluster. Its value is the kubeconfig context from which the Cluster was added.
+ */
 export const READ_ONLY = "convoy.kumodo.io/read-only";
 
 /** The reason of `Applied` for an observing Release whose render needs a Secret of a read-only Cluster. */

@@ -16,7 +16,9 @@ export interface ReferenceVersion {
   version: string;
   /** The key of the Release that applies the object. */
   supplier?: string | undefined;
-  /** The last update of an object that no Release applies. It is not a part of `status.references`. */
+  /**
+   * When the ConfigMap or Secret was last updated, if no Release applies it. This is not stored in `status.references`.
+   */
   writtenAt?: string | undefined;
 }
 

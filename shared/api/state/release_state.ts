@@ -16,7 +16,7 @@ export function getColumnName(type: string): string {
   return type === "RolloutSucceeded" ? "Rollout" : type;
 }
 
-/** Why the results of a loop are stale, by condition type. */
+/** Maps the type of each stale condition to the reason why it is stale. */
 export type Staleness = Partial<Record<string, string | undefined>>;
 
 /** @param describeStale returns why a loop's results for the Release are stale */

@@ -1,4 +1,4 @@
-/** What a Release can be rolled back from, and what its pin has undone. @module */
+/** Answers questions about the pins and rollbacks of a Release, such as which Render a rollback would leave. @module */
 import type { Release } from "../kinds/types.ts";
 import { activeRender, findOpenRollback, type RenderRow } from "../queries/active_render.ts";
 import { findSetReturn } from "../queries/set_renders.ts";
@@ -7,19 +7,26 @@ import { activePin } from "./expiry.ts";
 /** With these reasons of `Applied`, the newest change has not reached the cluster. */
 export const UNRENDERED: readonly string[] = ["SourceFailed", "RenderFailed", "EmptyRender"];
 
-/** Whether a rollback has set `spec.pin`. Before 0.6.0, only the lifecycle request of the same write showed that. */
+/**
+ * Whether a rollback has set `spec.pin`. Pins from before Convoy 0.6.0 have no field `rollback`, and are recognized by
+ * a Rollback request in `spec.lifecycle` with the same time and reason.
+ */
 export function isRollbackPin({ pin, lifecycle }: Release["spec"]): boolean {
   return pin !== undefined && (pin.rollback ??
     (lifecycle?.action === "Rollback" && lifecycle.at === pin.at && pin.reason === (lifecycle.reason ?? "Rollback")));
 }
 
-/** Returns the reason that the user has given. A rollback without one stores the name of its action. */
+/**
+ * Returns the reason that the user gave for a rollback. If the user gave none, the stored reason is "Rollback", and
+ * this returns undefined.
+ */
 export function getRollbackReason({ reason }: { reason?: string | undefined }): string | undefined {
   return reason === "Rollback" ? undefined : reason;
 }
 
 /**
- * Returns the Render that the Release runs, or that its pin will deploy. A rollback names it as its precondition `from`.
+ * Returns the Render that the Release runs, or that its pin will deploy. A rollback request sends it as the
+ * precondition `from`.
  * @param now in ms since the epoch
  */
 export function findRollbackOrigin(release: Pick<Release, "spec" | "status">, now: number): RenderRow | undefined {
@@ -35,7 +42,10 @@ export function awaitsReturn(release: Release, now: number): boolean {
     findSetReturn(release) !== undefined;
 }
 
-/** Whether a plain pin has replaced the Render of the source, which its end deploys again. */
+/**
+ * Whether a pin that is not a rollback has replaced a deployed Render that the source still produces. Removing the pin
+ * deploys that Render again.
+ */
 export function isUndoneByPin(release: Pick<Release, "metadata" | "status">): boolean {
   const { pin, next, renders = [] } = release.status ?? {};
   return pin !== undefined && !findOpenRollback(release) && next?.renderRef !== pin.renderRef &&

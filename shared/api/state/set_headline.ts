@@ -138,7 +138,10 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   };
 }
 
-/** Omits the commit's author, who would be taken for the user who set the pin. */
+/**
+ * Says who pinned or rolled back a step, and to which revision. It omits the commit's author, whom a reader could
+ * mistake for the user who set the pin.
+ */
 function describePin(set: ReleaseSet, { step, revision }: StepStatus): string {
   const pin = set.spec.pins?.find((pin) => pin.step === step && pin.revision === revision);
   const by = pin?.by ? ` by ${pin.by}` : "";

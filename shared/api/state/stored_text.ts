@@ -15,7 +15,9 @@ export function parseStaleWarnings(warnings: readonly string[]): Staleness {
   return Object.fromEntries(matches.filter((match) => match !== null).map(([, type, cause]) => [type, cause]));
 }
 
-/** Names each cause once, with the first condition that it makes stale. */
+/**
+ * Returns one warning for each cause of stale results. The warning names the first condition that the cause affects.
+ */
 export function formatStaleness(staleness: Staleness): string[] {
   return [...Map.groupBy(Object.entries(staleness), ([, cause]) => cause)]
     .flatMap(([cause, [first]]) => cause === undefined ? [] : formatStaleWarning(first![0], cause));
@@ -46,7 +48,7 @@ export function parseSourceFailure(
   return kind ? { kind, name, reason, message } : undefined;
 }
 
-/** Removes the revision that a blocked Release keeps, which differs between Releases with the same problem. */
+/** Removes the suffix "; revision X remains applied", which differs between Releases that have the same problem. */
 export function omitAppliedRevision(message: string): string {
   return message.replace(/; revision \S+ remains applied$/, "");
 }
@@ -158,7 +160,10 @@ export function parseAwaitedParent(message: string): string | undefined {
 
 export const RESTORED_SET_MESSAGE = "Restored from a backup; waiting for the sources to be fetched";
 
-/** Whether a set's `WaitingForSource` reports a fetch that has no result yet. A failed one has its cause after a colon. */
+/**
+ * Whether a set's `WaitingForSource` message is about a fetch that has no result yet. The message about a failed fetch
+ * differs by having a cause after a colon.
+ */
 export function isPendingFetch(message: string): boolean {
   return message === RESTORED_SET_MESSAGE || (message.startsWith("Waiting for ") && !message.includes(": "));
 }
@@ -191,7 +196,10 @@ export function omitRevisions(message: string): string {
 /** Addresses, times and counts, which differ between clusters that have the same problem. */
 const VARIABLE_TEXT = /\w+:\/\/\S+|\b\d+(\.\d+){3}(:\d+)?|\d{4}-\d\d-\d\dT\S+|\b\d+( of |\/)\d+|\b\d+(?= [a-z])/gi;
 
-/** Removes from a message what differs between objects with the same problem, including these names. */
+/**
+ * Replaces addresses, times, counts and the given names with `*`, so that objects with the same problem get the same
+ * message.
+ */
 export function maskMessage(message: string, names: readonly (string | undefined)[]): string {
   const mask = (name: string, at: number, text: string): string =>
     /[a-z0-9]/.test(text.charAt(at - 1) + text.charAt(at + name.length)) ? name : "*";
@@ -213,7 +221,7 @@ export function omitConversionSubject(message: string, subject: string): string 
   return message.replace(`Cannot convert ${subject}: `, "");
 }
 
-/** Replaces each `Release NAME` for which there is a title. */
+/** Replaces each `Release NAME` in the message with the entry for NAME in `titles`, if there is one. */
 export function replaceReleaseNames(message: string, titles: ReadonlyMap<string, string>): string {
   return message.replace(/\bRelease ([\w./-]*\w)/g, (text, name) => titles.get(name) ?? text);
 }

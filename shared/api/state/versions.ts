@@ -22,7 +22,7 @@ export interface VersionChange {
 /** The number of items in a summary. */
 const MAX_SUMMARY_ITEMS = 3;
 
-/** The number of images and charts that a set records for a step. A list of this length can be incomplete. */
+/** The maximum number of images and charts that a set records for a step. A list of this length may be incomplete. */
 export const MAX_STEP_VERSIONS = 10;
 
 /** Returns the revision that was deployed, or for an observing Release the one that the cluster is compared with. */
@@ -130,7 +130,9 @@ export function formatStepVersions(
   return formatItems(listStepVersions(set, step, revision));
 }
 
-/** Returns what a step's clusters run, and the other items of its target if they do not run that. */
+/**
+ * Returns the images and charts that a step's clusters run, and those of the step's revision that they do not run yet.
+ */
 export function readRunningVersions(set: Pick<ReleaseSet, "status">, status: StepStatus): VersionChange {
   const { step, state, revision, trigger, versions: { running = [], rollout } = {} } = status;
   // A Release that has not started on the step's revision knows nothing about it.

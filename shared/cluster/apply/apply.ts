@@ -43,9 +43,11 @@ export interface ApplyOptions {
   cached?: Unstructured | undefined;
   /** All manifests of the Release, which show the autoscalers that it adds or removes. */
   manifests?: readonly Unstructured[] | undefined;
-  /** Lets a return to an earlier version keep the fields that the cluster cannot change back. */
+  /**
+   * The object's earlier versions. If set, a rollback or a revert keeps the fields that the cluster cannot change back.
+   */
   past?: Past | undefined;
-  /** Without it, no ignored field changes. */
+  /** Finds the manifest's change for ignore rules with `applyChanges`. If unset, no ignored field is changed. */
   findChange?: FindChange | undefined;
   /** Awaited before each attempt to change the live object. If it throws, the object is not changed. */
   onUpdate?(live: Unstructured): Promise<void>;
@@ -140,7 +142,9 @@ class Apply {
   #needsReapply = false;
   /** Immutable fields that admission rewrites on creation. Their live values are sent. */
   #rewrittenFields: readonly string[] | undefined;
-  /** The manifest for an update, once it has been marked with the fields that cannot go back. */
+  /**
+   * The manifest with the annotation that lists the fields which the cluster cannot change back, once those are known.
+   */
   #marked: Unstructured | undefined;
 
   constructor(

@@ -4,7 +4,8 @@
  * An apply (`apply.ts`) and its dry run (`dry_run.ts`) take the same steps:
  *
  * 1. Skip the object if an annotation excludes it (`annotations.ts`).
- * 2. Decide which fields to adopt and which to preserve (`policy.ts`, `autoscaled.ts`), and edit `managedFields` (`ownership.ts`).
+ * 2. Decide which fields to adopt and which to preserve (`policy.ts`, `autoscaled.ts`), and edit `managedFields`
+ *    (`managed_fields.ts`).
  * 3. Omit the preserved fields (`ignored_paths.ts`), and stop if nothing would change (`settled.ts`).
  * 4. Write the object (`write.ts`). An immutable change may lead to recreation (`recreate.ts`). A return to an earlier
  *    version keeps the fields that cannot go back (`irreversible.ts`).

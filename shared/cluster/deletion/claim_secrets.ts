@@ -1,4 +1,8 @@
-/** Protects the Secret that opens the data of a claim, or data outside the cluster. @module */
+/**
+ * Prevents the deletion of a Secret with generated values, such as a database password, while data in a
+ * PersistentVolumeClaim or outside the cluster may still need it.
+ * @module
+ */
 import { NAMESPACES } from "../../api/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { usesExternalStore } from "./external_stores.ts";
@@ -8,7 +12,7 @@ import { CLAIMS, type ClusterReader, unlessForbidden } from "./reader.ts";
 import { findServerClaims } from "./server_claims.ts";
 import type { ClaimUse, DeletionScope, Denial, SecretUses } from "./types.ts";
 
-/** Selects the claims that are among the uses and store data. */
+/** Returns the PersistentVolumeClaims that hold data and whose names match one of `uses`. */
 export function selectBoundClaims(claims: readonly Unstructured[], uses: readonly ClaimUse[]): Unstructured[] {
   return claims.filter((claim) =>
     holdsData(claim) &&
@@ -25,12 +29,16 @@ export async function findNeedingClaims(
   const { namespace = "" } = secret.metadata;
   return [
     ...claims.length > 0 ? selectBoundClaims(await reader.list(CLAIMS, namespace), claims) : [],
-    // `delete-data` gives up the data that other Releases store for this one.
+    // With `delete-data` on the Secret, the user accepts losing access to the data that other Releases store for this
+    // one.
     ...client && !allowsDataLoss(secret) ? await findServerClaims(namespace, client, reader) : [],
   ];
 }
 
-/** Whether data outside the cluster may need the Secret. Convoy cannot see such data disappear. */
+/**
+ * Whether a database or an object store outside the cluster may need the Secret. Convoy cannot tell when such data is
+ * deleted.
+ */
 export async function isNeededExternally(
   secret: Unstructured,
   { client }: SecretUses,
@@ -40,7 +48,10 @@ export async function isNeededExternally(
   return await usesExternalStore(secret.metadata.namespace ?? "", client, reader);
 }
 
-/** Denies deleting a Secret while one of its claims stays, or if data outside the cluster may need it. */
+/**
+ * Denies deleting a Secret if a claim that may need it is not being deleted too, or if data outside the cluster may
+ * need it.
+ */
 export async function checkClaimSecret(
   secret: Unstructured,
   uses: SecretUses | undefined,
@@ -55,7 +66,7 @@ export async function checkClaimSecret(
     if (await reader.isBeingDeleted(claim, destroysClaim)) continue;
     if (destroysClaim(await unlessForbidden(reader.get(NAMESPACES, namespace)))) return undefined;
     const hint = allowsDataLoss(secret) && cause === "prune" ? "it is deleted after that claim" : deleteDataHint(cause);
-    // The Release's author may have no access to another namespace.
+    // Do not name a claim in another namespace, because the Release's author may have no access to that namespace.
     const other = claim.metadata.namespace;
     const subject = other === namespace ? formatObject(claim) : `a PersistentVolumeClaim in namespace ${other}`;
     return { kind: "hold", reason: `the data of ${subject} may need its generated values (${hint})` };

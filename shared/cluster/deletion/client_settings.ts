@@ -1,4 +1,8 @@
-/** Reads the configuration of a client as a flat list of settings. @module */
+/**
+ * Flattens the arguments, environment and configuration files of workloads into a list of settings, in which
+ * external_stores.ts looks for the addresses of databases.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import { CONFIG_MAPS, SECRETS } from "../../api/mod.ts";
 import { getField, getItems, getObject } from "../../base/json_fields/mod.ts";
@@ -8,9 +12,9 @@ import type { Client } from "./types.ts";
 
 /** Can contain Secret data. */
 export interface Setting {
-  /** Includes the names of the enclosing keys and sections. */
+  /** The setting's name, including the names of the enclosing keys and sections. */
   name: string;
-  /** Unset if it is in an object that is missing or may not be read. */
+  /** Unset if the value is in a Secret or ConfigMap that is missing or may not be read. */
   value?: string;
 }
 
@@ -67,7 +71,10 @@ function readData(object: Unstructured): Setting[] {
   ];
 }
 
-/** An uninstall deletes an ExternalSecret or a SealedSecret first, and with it the Secret that it has produced. */
+/**
+ * Lists the keys, without values, that an ExternalSecret or a SealedSecret among `objects` puts into the named Secret.
+ * The Secret itself may be gone, because an uninstall first deletes the object that produced it.
+ */
 function listProducedKeys(name: string, objects: readonly Unstructured[]): Setting[] {
   const producers = objects.filter((object) =>
     /.Secret$/.test(object.kind) && (getField(object, "spec", "target", "name") ?? object.metadata.name) === name
@@ -75,7 +82,7 @@ function listProducedKeys(name: string, objects: readonly Unstructured[]): Setti
   return producers.flatMap(({ spec }) => [
     ...getItems(spec, "data").map(({ secretKey }) => `${secretKey}`),
     ...Object.keys({ ...getObject(spec, "encryptedData"), ...getObject(spec, "target", "template", "data") }),
-    // It copies keys that no manifest names, and any of them may be an address.
+    // `dataFrom` copies keys that no manifest names, so assume that one of them is the address of a database.
     ...getItems(spec, "dataFrom").length > 0 ? ["DATABASE_URL"] : [],
   ]).map((key) => ({ name: key }));
 }

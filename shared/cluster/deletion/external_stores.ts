@@ -1,4 +1,4 @@
-/** Recognizes the client of a database or an object store that is outside the cluster. @module */
+/** Detects whether workloads use a database or an object store outside the cluster. @module */
 import { NAMESPACES } from "../../api/mod.ts";
 import { getField, getObject } from "../../base/json_fields/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
@@ -10,14 +10,14 @@ import type { Client } from "./types.ts";
 const ENGINES = "postgres|postgresql|pgsql|mysql|mariadb|mongo|mongodb|mssql|sqlserver|oracle|cockroachdb|clickhouse|" +
   "cassandra|couchdb|neo4j";
 
-/** These three match the words of a setting's name. */
+/** `STORE_NAME`, `ADDRESS_NAME` and `CACHE_NAME` are matched against the words of a setting's name. */
 const STORE_NAME = new RegExp(
   `\\b(${ENGINES}|(postgres|mysql)db|db|databases?|datasource|rds|pg|jdbc|sql|sqlalchemy|s3|minio|connection ?strings?)` +
     "\\b|\\b(pg|db)host\\b",
 );
 const ADDRESS_NAME =
   /(host|hosts|hostname|server|addr|address|endpoint|url|uri|dsn|connection|conn)$|\bconnection ?string/;
-/** A cache holds nothing that a new key would lock for good. */
+/** Settings for a cache are ignored, because a new key or password cannot cause a permanent loss of data there. */
 const CACHE_NAME = /\b(redis|valkey|memcached?|cache)\b/;
 
 const STORE_URL = new RegExp(
@@ -31,7 +31,10 @@ const MANAGED_STORE =
 /** The image or the Service of a program that forwards to a database. */
 const PROXY = /pgbouncer|pgcat|proxysql|(sql|db|rds)-(auth-)?proxy|cloudsql/;
 
-/** Returns true if the client's configuration names such a store, or may name one in a place that cannot be read. */
+/**
+ * Whether the workloads' configuration names a database or an object store outside the cluster. Also returns true if a
+ * part of the configuration that cannot be read may name one.
+ */
 export async function usesExternalStore(namespace: string, client: Client, reader: ClusterReader): Promise<boolean> {
   if (client.containers.some((container) => PROXY.test(`${getField(container, "image")}`))) return true;
   if (client.readsVault) return true;
@@ -42,7 +45,8 @@ export async function usesExternalStore(namespace: string, client: Client, reade
     const isAddress = STORE_NAME.test(words) && ADDRESS_NAME.test(words);
     const { value } = setting;
     if (value === undefined || value.startsWith("vault:")) {
-      // The missing Secret may be that of an operator's database, which `delete-data` has just deleted.
+      // An unreadable address counts as external, unless the Render has `delete-data`. The missing Secret may then
+      // belong to an operator's database that has just been deleted.
       if (isAddress && !client.objects.some(allowsDataLoss)) return true;
       continue;
     }
@@ -60,14 +64,17 @@ function listWords({ name }: Setting): string {
   return name.replace(/([a-z\d])([A-Z])/g, "$1 $2").toLowerCase().replace(/[^a-z\d]+/g, " ").trim();
 }
 
-/** Accepts a host, a URL and a connection string. Returns an empty text for anything else, such as a file. */
+/** Returns the host in a host name, a URL or a connection string. Returns "" for anything else, such as a file path. */
 function parseHost(value: string): string {
   const keyed = /\b(?:host|server|data source)=(?:tcp:)?([\w.-]+)/i.exec(value)?.[1];
   if (keyed || /^\W*(jdbc:)?(sqlite|file|h2|rediss?)\b/.test(value)) return keyed ?? "";
   return /^[\s"'[]*(?:[\w+:]+:\/\/)?(?:\S*@(?:tcp\()?)?([\w.-]+)(?![\w.(-])/.exec(value)?.[1] ?? "";
 }
 
-/** @param isAlias whether the host is the target of an ExternalName Service */
+/**
+ * Whether the host is outside the cluster, or is a Service that may forward to the outside.
+ * @param isAlias whether the host is the target of an ExternalName Service
+ */
 async function isExternal(
   host: string,
   namespace: string,
@@ -77,10 +84,10 @@ async function isExternal(
 ): Promise<boolean> {
   if (/^(localhost|127\..*|0\.0\.0\.0|\d*)$/.test(host)) return false;
   const [name, other = namespace, ...domain] = host.replace(/\.$/, "").split(".");
-  // A host may be secret, so only names that the cluster has listed enter a request.
+  // The host name may come from a Secret, so never put it in a request. List the namespaces and Services instead.
   const namespaces = other === namespace ? undefined : await unlessForbidden(reader.list(NAMESPACES));
   const exists = other === namespace || namespaces?.some(({ metadata }) => metadata.name === other);
-  // The Pods of a StatefulSet have one more label before `svc`.
+  // `svc` can be at any position, because the host name of a StatefulSet's Pod has one more DNS label before it.
   if (!domain.includes("svc") && (domain.length > 0 || !exists)) return true;
   if (PROXY.test(name!)) return true;
   const services: Unstructured[] = [
@@ -91,6 +98,6 @@ async function isExternal(
   if (!service || isAlias) return false;
   const target = getField(service, "spec", "externalName");
   if (target) return await isExternal(`${target}`, namespace, client, reader, true);
-  // Its endpoints are written by hand, unless an operator owns it.
+  // A Service without a selector or an owner has hand-written endpoints, which may be outside the cluster.
   return Object.keys(getObject(service, "spec", "selector")).length === 0 && !service.metadata.ownerReferences?.length;
 }

@@ -1,4 +1,7 @@
-/** Finds the claims of the servers on the cluster, such as a database, that a workload is a client of. @module */
+/**
+ * Finds the PersistentVolumeClaims of the in-cluster servers, such as databases, that a workload connects to.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import { CONFIG_MAPS, NAMESPACES, SECRETS } from "../../api/mod.ts";
 import { getField, getObject } from "../../base/json_fields/mod.ts";
@@ -17,7 +20,10 @@ export function isServiceOf(object: Unstructured, labels: unknown): boolean {
     selector.every(([key, value]) => getField(labels, key) === value);
 }
 
-/** Returns claims that store data. An object that the Cluster's credentials may not read counts as missing. */
+/**
+ * Returns the claims that hold the data of the servers which `client` uses. An object that the Cluster's credentials
+ * may not read counts as missing.
+ */
 export async function findServerClaims(
   namespace: string,
   client: Client,
@@ -40,7 +46,8 @@ export async function findServerClaims(
 }
 
 /**
- * @param names what may be the names of the client's Services
+ * Returns the claims in one namespace that hold the data of the client's servers.
+ * @param names the words that may be names of Services that the client uses
  * @param liveSecrets those of the client's Secrets that exist
  */
 async function selectClaims(
@@ -54,7 +61,7 @@ async function selectClaims(
   const claims = (await list(CLAIMS)).filter(holdsData);
   if (claims.length === 0) return [];
   const services = (await list(SERVICES)).filter(({ metadata }) => names.has(metadata.name));
-  // Unrelated workloads share the credentials of a registry.
+  // Ignore image pull Secrets, because unrelated workloads share them.
   const pods = (await list(PODS)).map((pod) => ({
     labels: pod.metadata.labels,
     references: podReferences({ ...pod, spec: { ...getObject(pod, "spec"), imagePullSecrets: [] } }),
@@ -70,7 +77,8 @@ async function selectClaims(
       services.some((service) => isServiceOf(service, labels)) ||
       secrets.some((name) => references.has(`Secret/${name}`))
     );
-    // A Service may have no selector. If the server was uninstalled first, only the name of its claim is left.
+    // Also match by the claim's name, because a Service may have no selector, and the server may be uninstalled
+    // already.
     const isNamed = listServerNames(claim).some((name) =>
       users.length === 0 ? names.has(name) : services.some(({ metadata }) => metadata.name === name)
     );
@@ -81,14 +89,20 @@ async function selectClaims(
   return selected;
 }
 
-/** Guesses from `TEMPLATE-NAME-ORDINAL`, `NAME` or `NAME-SUFFIX`. */
+/**
+ * Guesses the names of a claim's server. It expects a claim name such as `TEMPLATE-NAME-ORDINAL`, `NAME` or
+ * `NAME-SUFFIX`.
+ */
 function listServerNames({ metadata: { name } }: Unstructured): string[] {
   const parts = name.split("-");
   if (!/-\d+$/.test(name)) return [name, name.replace(/-(data|pvc|claim|storage|volume)$/, "")];
   return parts.slice(1, -1).map((_, at) => parts.slice(at + 1, -1).join("-"));
 }
 
-/** Finds the host names of the form `SERVICE.NAMESPACE`, by namespace. Other words may be secret, and enter no request. */
+/**
+ * Finds the host names of the form `SERVICE.NAMESPACE` in the settings, and returns the Service names by namespace.
+ * Other words are dropped, so that text from a Secret does not end up in a request.
+ */
 async function listRemoteServices(settings: string, reader: ClusterReader): Promise<Map<string, Set<string>>> {
   const hosts = [...settings.matchAll(/(?<![\w-])([a-z][a-z\d-]*)(?=\.([a-z\d-]+)(\.svc\b)?)/g)];
   const namespaces = hosts.length > 0 ? await unlessForbidden(reader.list(NAMESPACES)) : [];

@@ -7,23 +7,28 @@ export type ClaimUse = string;
 
 /** The workloads that use a Secret. Their settings can contain Secret data. */
 export interface Client {
-  /** The names of the Secrets and ConfigMaps that they refer to. */
+  /** The names of the Secrets and ConfigMaps that the workloads refer to. */
   secrets: readonly string[];
   configMaps: readonly string[];
-  /** Their arguments, environment and rendered configuration. */
+  /** The workloads' arguments, environment and rendered configuration. */
   settings: readonly string[];
   containers: readonly unknown[];
-  /** Whether an agent or a driver gives them files from a secret store, which Convoy cannot read. */
+  /** Whether an agent or a driver gives the workloads files from a secret store, which Convoy cannot read. */
   readsVault?: boolean;
-  /** The objects of their Render in their namespace. */
+  /** The objects of the workloads' Render that are in the same namespace. */
   objects: readonly Unstructured[];
 }
 
-/** The stored data that may need the generated values of a Secret. */
+/**
+ * Says where to look for data that may need a Secret's generated values, such as a database that needs its password.
+ */
 export interface SecretUses {
-  /** The claims that the Release's manifests show. */
+  /** The PersistentVolumeClaims that may need the Secret, according to the Release's manifests. */
   claims: readonly ClaimUse[];
-  /** If set, the claims of its servers on the cluster count too, and so do its stores outside the cluster. */
+  /**
+   * The workloads that use the Secret. If set, the claims of the in-cluster servers that they connect to count too, and
+   * so do their databases and object stores outside the cluster.
+   */
   client?: Client;
 }
 
@@ -58,9 +63,12 @@ export interface DeletionScope {
 export interface DeleteOptions {
   /** The object's last manifest, or the new one for `recreate`. Its markers apply in addition to the live ones. */
   manifest?: Unstructured | undefined;
-  /** Set for a Secret with generated values. */
+  /** The data that may need the object. Set only for a Secret with generated values. */
   uses?: SecretUses | undefined;
-  /** Whether its manifest shares `delete-data` with other kinds. That allows deleting the data, but not locking data that stays. */
+  /**
+   * Whether both the Secret and an object of another kind in its Render have `delete-data`. That allows deleting the
+   * data, but the Secret is still kept while remaining data may need it.
+   */
   sharesDeleteData?: boolean;
   /** The manifest explicitly requests this deletion. That covers the object's own data, but not other objects. */
   requested?: boolean;

@@ -5,7 +5,7 @@ import { getField } from "../../base/json_fields/mod.ts";
 import type { Pattern, Step } from "./path.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 
-/** The start of a digest or a commit. A label has `_` instead of `+`. */
+/** Matches the suffix after a version: `+` and the start of a digest or a commit. In a label, `_` replaces the `+`. */
 const REVISION = /(?<=\d\.\d+\.\d+(?:-[\w.-]{1,40})?)[+_][0-9a-f]{12}(?:\.\d+)?\b/g;
 /** With `valuesFiles`, the suffix can also be the generation of the HelmChart. */
 const GENERATION = /(?<=\d\.\d+\.\d+(?:-[\w.-]{1,40})?)[+_](?:[0-9a-f]{12}(?:\.\d+)?|\d+)\b/g;
@@ -16,8 +16,9 @@ const IMMUTABLE_TEMPLATES = new Map([["batch/v1 Job", "template"], ["apps/v1 Sta
 type Same = (path: readonly Step[], live: JsonValue, desired: JsonValue) => boolean;
 
 /**
- * Returns whether two values differ only through the suffix, while Flux deploys the chart. A checksum of another manifest
- * covers that one's labels, so it differs too. A real change of that manifest shows in its own object.
+ * For an observing Release, returns a function that tells whether two values differ only because of the suffix. A
+ * checksum of another manifest covers that manifest's labels, so its difference is ignored too. A real change of that
+ * manifest still shows as drift of its own object.
  */
 export function compareWithoutSuffix(release: Release, object: Unstructured): Same | undefined {
   return release.spec.observeOnly ? createComparison(release, object) : undefined;

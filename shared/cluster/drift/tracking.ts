@@ -32,7 +32,7 @@ export const FLUX_FORCE = "kustomize.toolkit.fluxcd.io/force";
 /** Returns `result` with the tracking metadata of `live`. */
 export function withLiveTracking(result: Unstructured, live: Unstructured, release?: Release): Unstructured {
   const { convertedFrom, render } = release?.spec ?? {};
-  // Flux has this setting in a Kustomization's spec, and writes it into no object.
+  // Flux keeps its `force` setting in the Kustomization's spec and not on the objects, so ignore that annotation too.
   const isForced = convertedFrom?.force || render?.commonAnnotations?.[FLUX_FORCE] !== undefined;
   const metadata = { ...result.metadata };
   const keys = {
@@ -56,8 +56,9 @@ export function withLiveTracking(result: Unstructured, live: Unstructured, relea
 }
 
 /**
- * Returns whether the other tool has deployed the object for the application that a converted Release stands for. An
- * object without tracking metadata, such as a CRD under Argo CD, counts if that tool has written it.
+ * Returns `own` if Argo CD or Flux deployed the object for the application that a converted Release stands for, `other`
+ * if it belongs to something else, and otherwise `none`. An object without tracking metadata, such as a CRD under Argo
+ * CD, is `own` if that tool has written it.
  */
 export function findToolOwnership(live: Unstructured, release: Release): "own" | "other" | "none" {
   const { labels = {}, annotations = {}, managedFields = [] } = live.metadata;
@@ -71,7 +72,8 @@ export function findToolOwnership(live: Unstructured, release: Release): "own" |
     const own = argocd?.application ?? name;
     const id = annotations["argocd.argoproj.io/tracking-id"]?.split(":")[0];
     if (id !== undefined) return id === own ? "own" : "other";
-    // Charts set the default label too. Argo CD shortens a name that is too long for it.
+    // Charts also set the default tracking label, so trust it only if Argo CD has written the object. Argo CD shortens
+    // a name that is too long for a label.
     const label = isWritten || trackingLabel !== INSTANCE_LABEL ? labels[trackingLabel] : undefined;
     if (label !== undefined) return label === own.slice(0, 63).replace(/[^a-z0-9]+$/, "") ? "own" : "other";
   } else {
@@ -82,14 +84,17 @@ export function findToolOwnership(live: Unstructured, release: Release): "own" |
   return managedFields.some(({ manager = "" }) => /^(argocd|helm|kustomize)-/.test(manager)) ? "other" : "none";
 }
 
-/** Returns the label in `application.instanceLabelKey` if Argo CD has set it. It may have shortened the Application's name. */
+/**
+ * Returns the key of Argo CD's custom tracking label (`application.instanceLabelKey`) if the object has that label for
+ * this Application. The value may be a shortened form of the Application's name.
+ */
 function findInstanceLabel({ metadata }: Unstructured, release: Release | undefined): string[] {
   const key = release?.spec.convertedFrom?.trackingLabel;
   const value = key && metadata.labels?.[key];
   return value && release.spec.render.argocd?.application.startsWith(value) ? [key] : [];
 }
 
-/** Returns the standard labels that Helm or Argo CD has set, whatever the manifest specifies. */
+/** Returns the keys of the standard labels that Helm or Argo CD has overwritten, regardless of the manifest. */
 function findOverwrittenLabels({ metadata: { labels, annotations, managedFields = [] } }: Unstructured): string[] {
   const isHelm = labels?.[MANAGED_BY_LABEL] === "Helm" && annotations?.["meta.helm.sh/release-name"] !== undefined;
   const isArgo = managedFields.some((entry) =>

@@ -31,7 +31,10 @@ export function isIndependent(object: JsonObject, { isFollowing = false }: Healt
     getField(object, "spec", "convertedFrom") !== undefined);
 }
 
-/** A deleted Release that waits for the end of its pause is in a planned delay, like any other paused child. */
+/**
+ * Assesses a deleted child Release whose uninstall waits until it is unpaused. It counts as suspended, like any other
+ * paused child. Returns undefined for any other object.
+ */
 export function assessPausedDeletion(object: JsonObject): Assessment | undefined {
   if (object["apiVersion"] !== API_VERSION || object["kind"] !== "Release") return undefined;
   const { release, conditions: { Applied: { current } } } = readReleaseState(object as unknown as Release);

@@ -27,7 +27,7 @@ import {
 } from "./types.ts";
 
 const NO_STATUS = "no controller has reported a status yet. " +
-  `If none will, set the annotation ${HEALTH_ANNOTATION}: Ignore or add a health rule`;
+  `If this kind never reports one, set the annotation ${HEALTH_ANNOTATION}: Ignore or add a health rule`;
 const NO_PROBLEM = "the status reports no known problem";
 
 /** Returns the rule for a `group/Kind`, if its project has one. */

@@ -6,7 +6,7 @@ import { matchesKind } from "./helpers.ts";
 export const FINITE_KIND: RegExp =
   /(?<!Cron|Scheduled|Scaled|Session|Recurring)(Job|Run|Workflow|Backup|Restore|Build)$/;
 
-/** Their controllers report every run, but their CRDs need not declare that. */
+/** Kinds whose controllers report the status of every run, even if their CRDs do not declare a status. */
 const REPORTING_KINDS: readonly string[] = [
   "argoproj.io/Workflow",
   "argoproj.io/AnalysisRun",

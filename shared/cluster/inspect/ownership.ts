@@ -1,7 +1,8 @@
 /**
  * Decides which live objects belong to a Release. A root is an inventory entry or hook whose live object has the Release's
- * owner label, or was deployed by another tool for the application that the Release observes. The inventory alone proves nothing, because it also lists objects that were only observed or could not be
- * applied. Any other object must lead to a root by the UIDs of its owners, within one namespace.
+ * owner label, or was deployed by another tool for the application that the Release observes.
+ * The inventory alone proves nothing, because it also lists objects that were only observed or could not be applied.
+ * Any other object must lead to a root by the UIDs of its owners, within one namespace.
  * @module
  */
 import { goesToHub, type Release, type ReleaseInventory } from "../../api/mod.ts";

@@ -11,7 +11,10 @@ const CRDS: Resource = builtinResource(
   false,
 );
 
-/** Returns undefined if the kind has no CustomResourceDefinition that the client may read. */
+/**
+ * Returns the OpenAPI schema of a custom kind, or undefined if it has no CustomResourceDefinition that the client may
+ * read.
+ */
 export async function readCrdSchema(
   client: KubeClient,
   { group, plural, version }: Resource,

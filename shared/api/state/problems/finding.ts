@@ -1,33 +1,33 @@
-/** What one object contributes to the list of problems. @module */
+/** Defines a finding: one problem or hold of one object. list_problems.ts groups findings by their cause. @module */
 import type { OverallState } from "../overview.ts";
 
 export interface Finding {
   state: OverallState;
   reason: string;
   message: string;
-  /** The message as one sentence with its root cause, if that differs. */
+  /** A one-sentence form of `message` that names the root cause. Unset if it would equal `message`. */
   summary?: string | undefined;
   /** The commit that introduced the failure. */
   origin?: string | undefined;
   note?: string | undefined;
   /** The type of the condition that reports it. */
   type?: string | undefined;
-  /** The command to run, without a namespace. */
+  /** The command to run next, without a namespace flag. */
   next: string;
   /** The namespace to run it in. The default is that of the object. */
   nextNamespace?: string | undefined;
-  /** Whether it explains a flag, such as the pin of a ready Release. The reason is then the flag. */
+  /** Whether the finding reports a hold, such as the pin of a ready Release. `reason` is then the name of the hold. */
   isHold?: boolean | undefined;
   /** Whether another finding of the same object has the same cause. */
   isEffect?: boolean | undefined;
-  /** Findings of one kind, state and reason have one cause if this is equal too. */
+  /** Findings with the same object kind, state, reason and signature are grouped as one problem. */
   signature: string;
-  /** The `explains` of another object's finding, of which this one is an effect. */
+  /** Set if this finding is an effect of another object's finding. It matches an entry of that finding's `explains`. */
   causedBy?: string | undefined;
   explains?: string[] | undefined;
   /**
-   * For the health of a parent, the number of children that make it failing or waiting. It is `Inventory` if the parent has
-   * objects on a cluster too, so that only its inventory tells.
+   * In a finding about the health of a parent, the number of children that make it fail or wait. It is `Inventory` if
+   * the parent also has objects on a cluster, because the children must then be counted in its ReleaseInventory.
    */
   children?: number | "Inventory" | undefined;
 }

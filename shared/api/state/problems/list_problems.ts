@@ -1,4 +1,4 @@
-/** The one list of problems, which `convoy status` and the Fleet page only format. @module */
+/** Groups the findings of all objects into a list of problems, for `convoy status` and the Fleet page. @module */
 import { formatCount } from "../../../base/format/mod.ts";
 import type { Release, ReleaseInventory, ReleaseSet } from "../../kinds/types.ts";
 import { ORIGINAL_REPOSITORY_ANNOTATION, OWNER_ANNOTATION, RELEASE_SET } from "../../metadata_keys.ts";
@@ -11,11 +11,11 @@ import { findClusterStep } from "../sets/set_actions.ts";
 import type { Finding } from "./finding.ts";
 import { inspectObject, type Reporter } from "./object_findings.ts";
 
-/** What a row of the Table of Releases has. */
+/** The data about a Release that is available from its row in the API server's Table response. */
 export interface ReleaseRow {
   metadata: Release["metadata"];
   cluster: string;
-  /** The name of a converted Release in its tool. */
+  /** For a converted Release, its name in Argo CD or Flux. */
   title?: string | undefined;
   findings: readonly Finding[];
 }
@@ -39,13 +39,13 @@ export interface ProblemObject {
   name: string;
   /** The name of a Release's Cluster. */
   cluster?: string | undefined;
-  /** The name of a converted Release in its tool. */
+  /** For a converted Release, its name in Argo CD or Flux. */
   title?: string | undefined;
 }
 
-/** One cause. The texts and the command are those of the first object. */
+/** One cause, with all objects that report it. The messages and the command are taken from the first object. */
 export interface Problem extends Omit<Finding, "signature" | "causedBy" | "explains" | "children"> {
-  /** It stays the same for as long as the cause does. */
+  /** Identifies the problem, and does not change while the cause stays the same. */
   id: string;
   kind: string;
   objects: ProblemObject[];
@@ -54,9 +54,9 @@ export interface Problem extends Omit<Finding, "signature" | "causedBy" | "expla
 }
 
 export interface ProblemList {
-  /** The most urgent first, and the holds last. Those with `isEffect` only repeat another one. */
+  /** Sorted with the most urgent first and the holds last. A problem with `isEffect` only repeats another one. */
   problems: Problem[];
-  /** The parents whose state is only that of their children, as NAMESPACE/NAME. */
+  /** The parents, as NAMESPACE/NAME, that fail or wait only because their children do. */
   repeatingParents: Set<string>;
 }
 
@@ -66,7 +66,7 @@ interface Entry extends Finding {
   cause?: Entry | undefined;
 }
 
-/** Causes come before their effects. */
+/** The order of kinds in the list, which puts causes before their effects. */
 const KINDS = ["Cluster", "GitRepository", "HelmRegistry", "OCIRegistry", "Release", "ReleaseSet", "Notification"];
 
 const LAST_RESULT = "This is the last result, and may be outdated";
@@ -94,7 +94,7 @@ export function listProblems(input: ProblemInput): ProblemList {
     if (entries[0]) relateMembers(object as ReleaseSet, entries[0], members.get(object as ReleaseSet));
     return entries;
   });
-  // The order decides which object stands for an entry, so it must not depend on the caller.
+  // A problem shows the message of its first object, so sort the objects to be independent of the caller's order.
   const all = [...releases, ...mergeCopies(others)].sort(({ object: a }, { object: b }) =>
     compare(a.namespace, b.namespace) || compare(a.name, b.name)
   );
@@ -125,7 +125,11 @@ function describeOrphan({ metadata }: ReleaseRow): Finding {
   };
 }
 
-/** A failed set stands for the Releases that have the failure of its headline. In a rollout, the Releases say more. */
+/**
+ * Links the findings of a set and of its Releases, so that each problem is listed once. If a step has failed, the
+ * Releases with the failure that the set's headline names become effects of the set. During a rollout, the set becomes
+ * an effect of its Releases, whose findings have more detail.
+ */
 function relateMembers(set: ReleaseSet, rollout: Entry, members: readonly Entry[] | undefined): void {
   if (!members || rollout.type !== "RolloutSucceeded") return;
   const { step } = readSetHeadline(set);
@@ -144,7 +148,10 @@ function relateMembers(set: ReleaseSet, rollout: Entry, members: readonly Entry[
   }
 }
 
-/** Replaces the failure of a ReleaseSet's copy of a repository by that of the original, if there is one. */
+/**
+ * Drops the findings of a ReleaseSet's copy of a GitRepository if the original GitRepository is failing. The original
+ * then explains whatever the copy explained.
+ */
 function mergeCopies(entries: Entry[]): Entry[] {
   const failing = new Map(
     entries.filter(({ state, object }) => object.kind === "GitRepository" && state === "Failing")
@@ -157,7 +164,10 @@ function mergeCopies(entries: Entry[]): Entry[] {
   });
 }
 
-/** Marks the health of each parent that only repeats the problems of children which are listed too. */
+/**
+ * Marks a parent's health finding as an effect if all children that cause it are listed too. Returns the parents that
+ * have no other cause for their overall state.
+ */
 function markRepeatingParents(all: readonly Entry[], inventories: ProblemInput["inventories"]): Set<string> {
   const repeating = new Set<string>();
   const problems = all.filter(({ isHold, state }) => !isHold && state !== "Stale");
@@ -177,13 +187,13 @@ function markRepeatingParents(all: readonly Entry[], inventories: ProblemInput["
     }
     parent.isEffect = true;
     if (isFailing) parent.message = `It manages ${formatCount(count, "failing object")} of this list`;
-    // Only the cause of the overall state explains other objects.
+    // Only the finding for the parent's overall state has `explains`.
     if (parent.explains) repeating.add(key);
   }
   return repeating;
 }
 
-/** Returns the listed problem at the end of a chain of causes. */
+/** Follows the chain of `cause` links, and returns its last entry if that is listed as a problem of its own. */
 function findRootCause(entry: Entry): Entry | undefined {
   const chain = new Set([entry]);
   let last = entry;
@@ -191,14 +201,19 @@ function findRootCause(entry: Entry): Entry | undefined {
   return last === entry || last.cause || last.isEffect ? undefined : last;
 }
 
-/** @param isOld whether the controller manager is down. The findings of a Release already say so */
+/**
+ * Groups the entries that have the same cause into problems.
+ * @param isOld whether the controller manager is down. Problems then get a note that they show the last result, except
+ * those of Releases, whose findings already say so
+ */
 function groupEntries(all: readonly Entry[], isOld: boolean): Problem[] {
   const effects = new Map<Entry, ProblemObject[]>();
   for (const one of all) {
     const root = findRootCause(one);
     if (!root) continue;
     one.isEffect = true;
-    // The source's YAML adds nothing, but the set's report leads to a rollback that needs no source.
+    // Suggest the set's command instead of printing the source's YAML, which adds nothing. The set's report leads to a
+    // rollback, which works without the source.
     if (one.reason === "WaitingForSource" && root.next.startsWith("convoy get ")) {
       Object.assign(root, { next: one.next, nextNamespace: one.object.namespace });
     }

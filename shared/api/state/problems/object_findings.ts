@@ -13,12 +13,18 @@ import { maskMessage, parseAwaitedParent, parseFrozenCluster } from "../stored_t
 import type { Finding } from "./finding.ts";
 import { describeClusterOutage, findSourceFailure, identifySourceFailure } from "./outages.ts";
 
-/** Every source has the status of a HelmRegistry, as far as this module reads it. */
+/**
+ * An object other than a Release that can have findings. `HelmRegistry` stands for all source kinds, because they share
+ * the status fields that this module reads.
+ */
 export type Reporter = ReleaseSet | Cluster | HelmRegistry | Notification;
 
 type Draft = Omit<Finding, "signature" | "next"> & Partial<Finding>;
 
-/** @param now in ms since the epoch */
+/**
+ * Returns the findings of a ReleaseSet, a Cluster, a source or a Notification.
+ * @param now in ms since the epoch
+ */
 export function inspectObject(object: Reporter, now: number): Finding[] {
   const { kind, metadata: { name } } = object;
   const drafts = kind === "ReleaseSet"
@@ -66,14 +72,14 @@ function inspectReleaseSet(set: ReleaseSet, now: number): Draft[] {
       summary: finding.state === "Stale" ? undefined : formatShortHeadline(set),
       next: suggested?.command ?? `convoy status releaseset/${name}`,
       nextNamespace: suggested?.namespace,
-      // The Releases of an observing set say whether they match.
+      // An observing set is not a problem itself: its Releases report whether they match their clusters.
       isEffect: finding.reason === "ObserveOnly",
       causedBy: findCauseOfWait(set, finding),
-      // Each set needs a decision about a revision of its own.
+      // Do not group these findings across sets, because the user decides about each set's revision separately.
       ...["WaitingForApproval", "Pinned"].includes(finding.reason) && { signature: name },
     };
   });
-  // No Release reports these, because the set cannot write it.
+  // No Release reports an invalid template or item, because the set cannot write the Release in that case.
   const unbuilt = (set.status?.problems ?? []).filter(({ reason }) =>
     ["InvalidTemplate", "InvalidItem"].includes(reason)
   )
@@ -141,7 +147,7 @@ function inspectSource(source: HelmRegistry): Draft[] {
   });
   const ready = requireTrue(source, "Ready").map((one) => explain(one));
   const [first] = ready;
-  // A ReleaseSet's copies of a repository are not the user's to resume or wait for.
+  // A ReleaseSet manages its own copies of a GitRepository, so report only their failures, and no pauses or waits.
   if (annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return ready.filter(({ state }) => state === "Failing");
   if (first?.reason === "RefNotFound") {
     return [{

@@ -21,7 +21,10 @@ export function identifySourceFailure(kind: string, key: string, reason: string,
   return `${kind} ${key} ${reason} ${OF_ONE_ARTIFACT.test(reason) ? message : ""}`;
 }
 
-/** Returns the {@link identifySourceFailure} of the source that a message of a Release or a set names. */
+/**
+ * Finds the source failure that the message of a Release or a set quotes, and returns its key from
+ * {@link identifySourceFailure}.
+ */
 export function findSourceFailure(text: string, namespace: string | undefined): string | undefined {
   const found = parseSourceFailure(text);
   if (!found) return undefined;

@@ -32,7 +32,7 @@ import {
 import type { Finding } from "./finding.ts";
 import { describeClusterOutage, findSourceFailure } from "./outages.ts";
 
-/** The reasons whose problem already reports a hold. */
+/** Maps a condition's reason to the hold that it already reports, so that the hold is not listed twice. */
 const HOLD_REASONS: Partial<Record<string, Flag>> = {
   Suspended: "Paused",
   Stopped: "Stopped",
@@ -48,7 +48,10 @@ interface Cause {
   condition: ShownCondition;
 }
 
-/** Returns the cause of the overall state first, then independent causes, and then the holds that none of them reports. */
+/**
+ * Returns the findings of a Release: first the cause of its overall state, then unrelated problems, and then the holds
+ * that none of those reports.
+ */
 export function inspectRelease(state: ReleaseState, overview: Overview = summarizeRelease(state)): Finding[] {
   const { release } = state;
   const { overall, cause } = overview;
@@ -94,7 +97,10 @@ export function inspectRelease(state: ReleaseState, overview: Overview = summari
   }));
 }
 
-/** Returns the findings for a Table's cell. It omits what no list shows by default, and the commands. */
+/**
+ * Returns the findings as JSON for a cell of a Table response. It omits the suggested commands, and the findings that
+ * lists hide by default.
+ */
 export function formatFindings(state: ReleaseState): string | null {
   const findings = inspectRelease(state).filter(({ isEffect, isHold, reason }) =>
     !isEffect && !(isHold && reason === "Observed")
@@ -102,13 +108,16 @@ export function formatFindings(state: ReleaseState): string | null {
   return findings.length > 0 ? JSON.stringify(findings) : null;
 }
 
-/** The overall state has one cause. This adds those that it would hide, such as a crash during an outage of Git. */
+/**
+ * Returns the cause of the overall state, and then the independent problems that this cause would hide, such as a
+ * crashing Pod during an outage of Git.
+ */
 function listCauses(state: ReleaseState, { overall, cause }: Overview): Cause[] {
   if (!cause) return [];
   const { Applied, Healthy, InSync, RolloutSucceeded } = state.conditions;
   const [applied, healthy, rollout] = [Applied.current, Healthy.current, RolloutSucceeded.current];
   const isRollingOut = cause.type === "Applied" && cause.reason === "Progressing";
-  // `Applied` reports only the progress, and the health loop knows why an object is not ready.
+  // During a rollout, prefer `Healthy`, which says why an object is not ready. `Applied` reports only the progress.
   const causes = [{ state: overall, condition: isRollingOut && healthy?.reason === "Progressing" ? healthy : cause }];
   const add = (state: OverallState, condition: ShownCondition | undefined): void => {
     if (condition && causes.every((one) => one.condition.type !== condition.type)) causes.push({ state, condition });
@@ -118,7 +127,8 @@ function listCauses(state: ReleaseState, { overall, cause }: Overview): Cause[] 
     getFailureStage(cause.reason) === "Rollout" || isRollbackReason(cause.reason);
   const isRunning = state.mode === "Observe" || (state.mode === "Manage" && !state.holds.includes("Stopped"));
   if (!isAboutObjects && isRunning) {
-    // A change that cannot be rendered replaces one that has failed to apply, whose objects may be missing.
+    // A change that cannot be rendered may follow one that failed to apply. Do not report that earlier failure, or the
+    // objects that it left missing.
     const isReplaced = cause.reason === "RenderFailed" || cause.reason === "EmptyRender";
     const isUnhealthy = healthy?.status === "False" && overall !== "Uncompared" &&
       !(isReplaced && state.release.status?.healthSummary?.degraded === 0);
@@ -155,7 +165,8 @@ function describeCause(releaseState: ReleaseState, { state, condition }: Cause):
     return { ...finding, summary: formatStaleness(staleness).join(". "), next: "convoy check" };
   }
   if (reason === "Outdated") return { ...finding, summary: "The spec has changed since the last result" };
-  // The message of a parent or of a wait can quote that of a Release on another cluster.
+  // The message of a parent, or of a Release that waits for others, can quote another Release's connection error. That
+  // error is not about this Release's Cluster.
   const isOwn = !spec.hub && !reasonHas(reason, "waitsForReleases");
   if (reason === "ClusterUnreachable" || (isOwn && parseConnectionError(message))) {
     return { ...finding, summary: describeClusterOutage(spec.cluster.name, message), causedBy: `Cluster ${cluster}` };

@@ -145,12 +145,16 @@ export function listShownSources(revision: SetRevisionStatus | undefined): NonNu
   return [revision?.specSource ?? [], revision?.sources ?? []].flat().map(withChangingCommit);
 }
 
-/** The number of a step that has the revision or returns to it, `Deployed` for any such step, or a rollout of it. */
+/**
+ * Where a revision is shown, which decides the commit that names it: the number of a step that has the revision or
+ * returns to it, `Deployed` for any such step, or the history entry of one of its rollouts.
+ */
 export type RevisionPlace = number | "Deployed" | SetHistoryEntry | undefined;
 
 /**
- * Returns the sources that name a revision. What is deployed has the name of the commit that it is rendered from, which a
- * revert does not change. What waits, is promoted or fails has the name of the commit that has brought it.
+ * Returns the source commits by which a revision is shown. A revert can repeat an earlier revision, so one revision can
+ * have two commits. A deployed revision is named after the original commit, from which it is rendered. A revision that
+ * waits, is being promoted or has failed is named after the commit that brought it, such as the revert.
  */
 export function listNamingSources(
   set: Pick<ReleaseSet, "status">,
@@ -186,7 +190,10 @@ export function summarizeRevision(
   return { version: [...new Set(versions)].join(", "), subject, author };
 }
 
-/** Returns an end of a range of commits: the commit with which the step got the revision, if it ever did. */
+/**
+ * Returns `STEP/REVISION` as one end of a commit range. It stands for the commit with which the step got the revision,
+ * if the step ever got it.
+ */
 export function formatRangeEnd(step: number, id: string): string {
   return `${step}/${id}`;
 }

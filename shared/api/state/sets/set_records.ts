@@ -4,7 +4,10 @@ import type { Release, ReleaseSet } from "../../kinds/types.ts";
 import { SET_ROLLOUT } from "../../metadata_keys.ts";
 import { parseStepRevision, type StepPin } from "./promotion.ts";
 
-/** The number of contents in the record of a cluster. */
+/**
+ * The maximum number of entries in a cluster's list of passed revisions. Revisions with the same content share an
+ * entry.
+ */
 export const MAX_PASSES = 5;
 
 export function findRecord({ status }: Pick<ReleaseSet, "status">, cluster: string): SetRecord | undefined {

@@ -30,13 +30,14 @@ interface Position {
 interface Return {
   record: SetRecord;
   pass: PassedContent;
-  /** Whether the clusters already run it. */
+  /** Whether the clusters already run the revision of `pass`. */
   stays: boolean;
 }
 
 /**
  * Plans to undo the last change that reached the clusters. Each cluster that got it returns to the previous content that
- * passed on it, so a rollback after a finished one goes further back. A string explains why that is not possible.
+ * passed on it, so a rollback after a finished one goes further back. If no rollback is possible, returns a string that
+ * explains why.
  *
  * @param step by default all steps
  * @param now in ms since the epoch
@@ -101,7 +102,10 @@ function planPreviousReturn(set: SetState, steps: number[], positions: readonly 
   return rollback;
 }
 
-/** Returns the steps that are past the revision to it. The others are held where they are. */
+/**
+ * Plans a rollback to a named revision. Steps that have moved past the revision return to it, and the other steps are
+ * pinned to what they have now. Returns a string that explains why if that is not possible.
+ */
 function planNamedReturn(
   set: SetState,
   steps: number[],
@@ -122,7 +126,7 @@ function planNamedReturn(
     const pin = listActivePins(set, now).find((pin) => pin.step === step);
     const current = pin?.revision ?? listSteps(set)[step - 1]?.revision;
     const pass = findLatestPass(members.map(({ passed }) => passed.find((one) => one.revision === revision)));
-    // A revert makes an earlier revision the newest, so only the passes show its position.
+    // A revert can make an earlier revision the newest, so a recorded pass also proves that the step has moved past it.
     const isPast = current !== revision && (pass !== undefined || isNewerRevision(set, current, revision));
     if (members.length === 0) rollback.pins.push({ step, revision });
     else if (!isPast) {
@@ -138,7 +142,10 @@ function planNamedReturn(
   return isEarlier ? rollback : refuse(`is not earlier than the running one. ${describeRunning(set, steps, now)}`);
 }
 
-/** The records keep only the last passes, and none that was rolled back. */
+/**
+ * Whether the set's history shows that the revision passed or was deployed in the step. The clusters' records are not
+ * enough, because they keep only the last passes, and none that was rolled back.
+ */
 function hasSucceededInStep({ status }: SetState, step: number, revision: string): boolean {
   return (status?.history ?? []).some((entry) =>
     entry.step === step && entry.revision === revision && (entry.result === "Passed" || entry.result === "Deployed")
@@ -149,7 +156,7 @@ function isRetained(set: SetState, pass: PassedContent | undefined): boolean {
   return Boolean(getRevision(set, pass?.revision)?.renderRef);
 }
 
-/** Lists what had passed on the clusters at a sequence number. */
+/** Returns what each group of clusters returns to: the last revision that had passed on it at this sequence number. */
 function listReturns(set: SetState, members: readonly Position[], sequence: number): Return[] {
   return members.flatMap(({ record, passed, previous }) => {
     const pass = passed.find(({ first }) => first <= sequence);
@@ -175,7 +182,7 @@ export function formatRollbackOrigin(set: SetState, step: number | undefined, no
     .map((status) => (pins.find((pin) => pin.step === status.step) ?? status).revision).join() || undefined;
 }
 
-/** Says who or what has selected the revisions of these steps. */
+/** Says which revision each of these steps has, and whether a user's pin or a rollback selected it. */
 export function describeRunning(set: SetState, steps: readonly number[], now: number): string {
   const pins = listActivePins(set, now);
   const shown = listSteps(set).filter(({ step, ownClusters }) => steps.includes(step) && ownClusters !== 0);

@@ -12,7 +12,9 @@ export interface SetVersion {
   steps: StepStatus[];
 }
 
-/** Returns the versions, newest first. They start with the first one that reached a cluster, or that still can. */
+/**
+ * Returns the set's versions, newest first. The oldest one listed is the first that reached a cluster, or still can.
+ */
 export function listSetVersions(set: ReleaseSet): SetVersion[] {
   const { revisions = [], history = [] } = set.status ?? {};
   const shown = listShownSteps(set);
@@ -20,12 +22,12 @@ export function listSetVersions(set: ReleaseSet): SetVersion[] {
     const { createdAt: time, original } = revision;
     const steps = shown.filter((status) => status.revision === revision.revision);
     const name = (place?: "Deployed"): string => summarizeRevision(set, revision.revision, place).version;
-    // An edit of the spec that is undone repeats a revision without another commit.
+    // Undoing an edit of the spec also repeats a revision, but with the same commit, so that case is listed once.
     return original && name("Deployed") !== name()
       ? [{ revision, time, steps: [] }, { revision, place: "Deployed", time: original.createdAt, steps }]
       : [{ revision, time, steps }];
   }).sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
-  // A set that is created before its files first fails at a commit that has nothing to do with it.
+  // A set that is created before its files exist first fails at an unrelated commit. Omit such early versions.
   const hasExisted = ({ revision: { revision: id, passedSteps }, steps }: SetVersion): boolean =>
     passedSteps > 0 || steps.length > 0 ||
     shown.some(({ nextRevision, failedRevision }) => id === nextRevision || id === failedRevision) ||

@@ -6,7 +6,10 @@ import { parseStepFailureReason } from "../stored_text.ts";
 import { listSetRevisions } from "./archived_revisions.ts";
 import { listSteps } from "./promotion.ts";
 
-/** The reasons of a Release, and those for which the set cannot build its spec. */
+/**
+ * The failure reasons that mean that a revision was never rendered: those that a Release reports, and those for which
+ * the set cannot build the Release's spec.
+ */
 const UNBUILT = [
   ...UNRENDERED,
   "ConfigMapIncomplete",
@@ -19,11 +22,16 @@ const UNBUILT = [
 export interface StoppedChange {
   cause: "Unrendered" | "Failed" | "Withdrawn" | NonNullable<SetHistoryEntry["stall"]>;
   revision: string;
-  /** Where it has stopped. That is an earlier step, unless the cause is `Unrendered`. */
+  /**
+   * The step at which the change stopped. It precedes the step that was asked about, unless `cause` is `Unrendered`.
+   */
   step: number;
 }
 
-/** Ignores a revision that only waits, and a failure in a step that a later revision has passed since. */
+/**
+ * Returns the change that stopped before it reached the clusters of `step`, if there is one. It ignores a revision that
+ * only waits, and a failure in a step that a later revision has passed since.
+ */
 export function findStoppedChange(set: ReleaseSet, step: number): StoppedChange | undefined {
   let passedSteps = 0;
   for (const revision of listSetRevisions(set).filter(({ discarded }) => !discarded)) {
@@ -49,7 +57,10 @@ function findCause(set: ReleaseSet, revision: SetRevisionStatus): StoppedChange[
   return revision.withdrawn ? "Withdrawn" : entry?.stall;
 }
 
-/** A revert repeats a revision, so earlier entries are those of another commit. */
+/**
+ * Returns the step's last history entry for the revision. Entries from before `createdAt` are ignored: a revert repeats
+ * a revision, so they belong to another commit.
+ */
 function findLastEntry(
   set: ReleaseSet,
   step: number,

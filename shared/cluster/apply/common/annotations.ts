@@ -58,8 +58,8 @@ export function sharesObject(manifest: Unstructured, live: Unstructured): boolea
 }
 
 /**
- * Whether unknown fields are dropped with a warning instead of failing the apply. That holds for a converted Release
- * wherever its tool may apply client-side.
+ * Whether unknown fields are dropped with a warning instead of failing the apply. That is the case with the sync option
+ * `Validate=false`, and for a converted Release if Argo CD or Flux may apply the object client-side.
  */
 export function allowsUnknownFields(manifest: Unstructured, { spec: { convertedFrom: origin } }: Release): boolean {
   const options = syncOptions(manifest);

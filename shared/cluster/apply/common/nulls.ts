@@ -1,4 +1,6 @@
 /**
+ * Retries a write without the null fields that the server rejects.
+ *
  * Charts often render nulls, such as an empty `tolerations:`. For custom resources, the server drops them from every
  * request except a server-side apply, which it rejects. It also rejects a null in a field that the schema lacks, although
  * dropping it loses nothing.
@@ -12,13 +14,14 @@ import { listUnknownFields } from "./errors.ts";
 /** The index or the keys of a list item in a field path: `[0]` or `[name="a"]`. */
 const ITEM_SELECTOR = /\[(?:"(?:[^"\\]|\\.)*"|[^\]"])*\]/g;
 
-/** Sends the body, and sends it again without the nulls that the server rejects. */
+/** Sends the body. If the server rejects null fields in it, removes those and sends it again. */
 export async function sendWithoutNulls<T>(body: Unstructured, send: (body: Unstructured) => Promise<T>): Promise<T> {
   try {
     return await send(body);
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
-    // Indexes refer to the merged list, so the null is removed from all items.
+    // A list index in the error refers to the server's merged list and not to the body, so remove the null from all
+    // items.
     const paths = [...listRejectedNulls(error), ...listUnknownFields(error)].map((p) => p.replace(ITEM_SELECTOR, ""));
     const cleaned = paths.reduce<JsonValue>(removeNull, body as unknown as JsonObject) as unknown as Unstructured;
     if (cleaned === body) throw error;

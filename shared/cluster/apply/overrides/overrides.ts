@@ -166,7 +166,7 @@ function addStep(effect: MutationEffect, { mutation, before, after, added, skipp
   const title = `${before.kind} ${before.metadata.name}`;
   if (skipped.length > 0) {
     effect.warning ??= `${title} has no ${formatPaths(skipped)}, so the patch for it is not applied. ` +
-      "Remove the mutation, or replace it with one for the current name";
+      "Remove the mutation, or replace it with one that uses the current name of the list item";
   }
   if (equalJson(before, after)) return;
   effect.isChanging = true;

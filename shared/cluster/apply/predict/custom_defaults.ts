@@ -1,4 +1,8 @@
-/** Defaults and prunes a custom resource as its API server would, for credentials that cannot send a dry run. @module */
+/**
+ * Applies a CRD's defaults to a custom resource and removes unknown fields, as the API server would. This replaces a
+ * dry run if the credentials may not send one.
+ * @module
+ */
 import { LRUCache } from "lru-cache";
 import { cloneJson, equalJson, type JsonObject } from "../../../base/json/mod.ts";
 import type { KubeClient, Resource, Unstructured } from "../../../kube/client/mod.ts";
@@ -30,7 +34,7 @@ export async function estimateCustomResult(
   const id = `${resource.plural}.${resource.group}/${resource.version}`;
   const cached = cache.get(id);
   const estimate = cached && normalize(cached, merged, dropsUnknown);
-  // An outdated schema must neither cause a difference nor drop a new field, so only a plain match relies on the cache.
+  // The cached schema may be outdated. Trust it only if it drops no field and the result matches the live object.
   if (estimate?.dropped.length === 0 && hasSameContent(estimate.result, live)) return estimate;
   const source = await readCrdSchema(client, resource, signal);
   const schema = source && compileSchema(source as OpenApiSchema);

@@ -1,11 +1,11 @@
-/** Estimates which texts of a chart Flux has deployed without their final line break. @module */
+/** Hides a harmless difference in charts that Flux has deployed: strings that lack their final line break. @module */
 import { isObject, type JsonValue } from "../../../base/json/mod.ts";
 import { getField } from "../../../base/json_fields/mod.ts";
 
 /**
- * Returns `merged` with the live value of each text that only lacks its final line break there. Helm 4 drops that at the
- * end of a template if it has a post-renderer, as in Flux. A Render does the same if it can read Helm's record, but that
- * is a Secret.
+ * Returns `merged`, but with the live value of each string that differs only by lacking its final line break. Helm 4
+ * drops the line break at the end of a template if it runs with a post-renderer, as it does in Flux. Convoy renders the
+ * same way if it can read Helm's release record, but that record is a Secret, which it may not be allowed to read.
  */
 export function keepMissingNewlines<T>(merged: T, live: T): T {
   return keep(merged as JsonValue, live as JsonValue) as T;

@@ -23,7 +23,10 @@ import { getLive, objectKey, type RequestOptions } from "../write/requests.ts";
 import { createObject } from "../write/write.ts";
 
 export type ApplyPreview =
-  /** `immutable` has the fields that the target names as the cause of a recreation. `changesIgnored` is for `applyChanges`. */
+  /**
+   * `immutable` lists the fields that the target names as the cause of a recreation. `changesIgnored` is set if an
+   * ignore rule with `applyChanges` changes a field.
+   */
   | ApplyOutcome & { immutable?: string[] | undefined; changesIgnored?: true }
   /** The target rejects reverting another manager's change, such as an expanded claim. `object` has the manifest's values. */
   | { kind: "irreversible"; live: Unstructured; object: Unstructured; rejection: StatusError };
@@ -32,9 +35,15 @@ type PreviewOptions =
   & Pick<ApplyOptions, "impersonate" | "signal" | "manifests" | "past" | "findChange">
   & Pick<RequestOptions, "onWarning">
   & {
-    /** The rollout changes the kind's CRD first, so the target cannot validate a new object yet. */
+    /**
+     * Skips the dry run of a new object. Set it if the rollout first changes the kind's CRD, so that the target cannot
+     * validate the object yet.
+     */
     skipsValidation?: boolean;
-    /** Returns a new object as the server would store it, and throws every rejection, even one that the rollout resolves. */
+    /**
+     * If set, a new object is returned as the server would store it, and every rejection is thrown, even one that the
+     * rollout would resolve.
+     */
     isStrict?: boolean;
   };
 

@@ -64,7 +64,7 @@ const QUANTITY_MAPS: ReadonlySet<string> = new Set(["limits", "requests", "hard"
 /** Fields in which a zero value is stored and differs from no value. The server omits that of most other fields. */
 const KEEPS_ZERO =
   /^(replicas|run[A-Z]|allow[A-Z]|automount|enable|privileged|readOnlyRoot|fsGroup|max[A-Z]|min(Av|Re)|emptyDir|storageClassName|hostUsers|optional)|(Limit|Selector|Seconds|AfterFinished)$/;
-/** The exceptions to {@link KEEPS_ZERO}. */
+/** Fields that the server omits if they are zero, although they match {@link KEEPS_ZERO}. */
 const OMITS_ZERO: ReadonlySet<string> = new Set(["initialDelaySeconds", "minReadySeconds"]);
 
 /**

@@ -1,4 +1,4 @@
-/** The annotations with which a change of configuration restarts a workload. @module */
+/** Reads and writes the digest annotations that restart a workload when its configuration changes. @module */
 import { isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { getField } from "../../../base/json_fields/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
@@ -30,7 +30,10 @@ export function hasAlias(live: Unstructured, manifest: Unstructured): boolean {
   return live.metadata.annotations?.[ALIAS_ANNOTATION] === `${readDigest(manifest)}=${readDigest(live)}`;
 }
 
-/** Returns the manifest with another digest, and with the alias by which later applies preserve that. */
+/**
+ * Returns the manifest with `digest` in place of its own. It adds {@link ALIAS_ANNOTATION}, so that later applies keep
+ * that digest.
+ */
 export function withAlias(manifest: Unstructured, digest: string): Unstructured {
   const { metadata } = manifest;
   const annotations = { ...metadata.annotations, [ALIAS_ANNOTATION]: `${readDigest(manifest)}=${digest}` };

@@ -7,7 +7,7 @@ import { advance, covers, type Pattern, type Step } from "../../drift/mod.ts";
 import { type ClusterRules, resolveIgnoreRules } from "./policy.ts";
 import { CHANGED_ANNOTATION, preservedPaths } from "./preserved.ts";
 
-/** Two manifests of an object, as `desiredObject` prepares them, and without overrides. */
+/** An object's manifest before and after a change, as `desiredObject` prepares it and without overrides. */
 export interface ManifestChange {
   before: Unstructured;
   after: Unstructured;
@@ -15,21 +15,25 @@ export interface ManifestChange {
   record: string;
 }
 
-/** Returns the change that the live object has yet to get. @param record its {@link CHANGED_ANNOTATION} */
+/**
+ * Returns the change of the manifest that has not been applied to the live object yet.
+ * @param record the value of the live object's {@link CHANGED_ANNOTATION}
+ */
 export type FindChange = (record: string | undefined) => Promise<ManifestChange | undefined>;
 
 type Value = JsonValue | undefined;
 
-/** The patterns relative to a value. */
+/** The paths, relative to the current value, whose changes are applied, and those that keep their live value. */
 interface Rules {
   applied: readonly Pattern[];
   kept: readonly Pattern[];
 }
 
 /**
- * Returns the live object with the changes of the manifest's ignored fields, and with their record. Returns undefined if
- * there are none. The record is part of the same write, so that a repeated apply leaves a later value alone.
- * @param predicted the result of a dry run, which then gets the changes instead, and no record
+ * Returns the live object with the manifest's changes to ignored fields, or undefined if there are none. It also sets
+ * {@link CHANGED_ANNOTATION}, which marks the change as applied in the same write. A repeated apply therefore does not
+ * overwrite a value that was set in the meantime.
+ * @param predicted the result of a dry run. If given, it gets the changes instead of `live`, without the annotation
  */
 export async function withIgnoredChanges(
   live: Unstructured,
@@ -94,7 +98,10 @@ function mergeMap(before: Value, after: Value, live: Value, rules: Rules): Value
   return covers(rules.applied) ? after ?? undefined : live && out;
 }
 
-/** The apply itself adds and removes an item that is not ignored as a whole. */
+/**
+ * Like {@link mergeChange}, for a list of named items. It adds or removes an item only if the whole item is ignored,
+ * because the normal apply does that for the other items.
+ */
 function mergeNamedItems(before: JsonValue[], after: JsonValue[], live: JsonValue[], rules: Rules): JsonValue[] {
   const find = (list: JsonValue[], item: JsonValue): Value => list.find((one) => getName(one) === getName(item));
   const isSelected = ({ applied, kept }: Rules): boolean => covers(applied) && !covers(kept);

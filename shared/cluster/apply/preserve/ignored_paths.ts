@@ -1,6 +1,6 @@
 /**
  * Omits ignored paths from an apply, so that the live object keeps its values there. Convoy does not own these paths
- * (see {@link ./ownership.ts}), so omitting them does not remove them.
+ * (see {@link ../write/managed_fields.ts}), so omitting them does not remove them.
  *
  * There are three exceptions:
  * - Inside an atomic value, such as `tolerations`, the live value is sent.
@@ -44,7 +44,10 @@ interface ApplyBody {
 /** Metadata that a manifest can set. */
 const WRITABLE_METADATA = ["labels", "annotations", "finalizers", "ownerReferences"];
 
-/** Also sends the live value of each field that cannot go back. `live` must include its managedFields. */
+/**
+ * Returns the body for an apply: the manifest without its ignored paths, and with the live value of each field that the
+ * cluster cannot change back. `live` must include its managedFields.
+ */
 export function withoutIgnoredPaths(
   manifest: Unstructured,
   live: Unstructured,

@@ -19,10 +19,10 @@ import { getField } from "../../../base/json_fields/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { formatPath } from "../../drift/mod.ts";
 
-/** A JSON object that maps the pointer of each field to the digest. */
+/** Holds a JSON object that maps the JSON pointer of each kept field to the digest of the manifest's value. */
 const KEPT_ANNOTATION = "convoy.kumodo.io/kept-fields";
 
-/** The keys of maps, and the names of list items. */
+/** The path to a field. Each element is a key of a map or the name of a list item. */
 export type FieldPath = readonly string[];
 
 export function readPath(object: unknown, path: FieldPath): JsonValue | undefined {

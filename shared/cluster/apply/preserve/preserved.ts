@@ -13,7 +13,10 @@ import { resolveElement, unionFields } from "../common/manager.ts";
 import { isScaled, MUTATED_REPLICAS_ANNOTATION } from "../overrides/overrides.ts";
 import { ALIAS_ANNOTATION, DIGEST_ANNOTATION, hasAlias } from "./config_digest.ts";
 
-/** On a live object: between which Renders a rollout last changed its ignored fields. */
+/**
+ * An annotation on a live object. It names the old and the new Render of the last rollout that changed the object's
+ * ignored fields.
+ */
 export const CHANGED_ANNOTATION = "convoy.kumodo.io/ignored-fields-changed";
 
 /** A path of fieldsV1 elements. */

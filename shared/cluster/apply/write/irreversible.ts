@@ -15,12 +15,18 @@ import { mergeManifest } from "./merge.ts";
 import { selectReturning } from "./past.ts";
 import { checkPermission, createTrialCopy, immutableFields, isBuiltIn, type Recreation } from "./recreate.ts";
 
-/** With one of these left as it is, the earlier version would not run: its Pods, its software or its permissions. */
+/**
+ * Matches the fields that must never keep their live value, because they define the Pods, software or permissions of a
+ * version. The earlier version would not really run.
+ */
 const DEFINES_VERSION =
   /^(\w*[iI]mage\w*|(?!api)\w*[vV]ersion|tag|template|(pod|job)Template\w*|\w*[cC]ontainers|selector|serviceName|roleRef)$/;
-/** The same holds for the content of a ConfigMap or Secret. */
+/** The top-level fields that must never keep their live value, such as the content of a ConfigMap or Secret. */
 const REQUIRED_SECTIONS: readonly string[] = ["metadata", "status", "data", "binaryData", "type"];
-/** A version that objects were stored in cannot be removed, and reading those objects needs its conversion. */
+/**
+ * The fields of a CRD that are kept together. A version that objects were stored in cannot be removed, and reading
+ * those objects needs its conversion.
+ */
 const CRD_VERSIONS: readonly FieldPath[] = [["spec", "versions"], ["spec", "conversion"]];
 
 /** Whether validation or admission may have caused the error. */
@@ -29,8 +35,9 @@ export function isRefusal(error: unknown): error is StatusError {
 }
 
 /**
- * Returns the manifest, marked so that its apply keeps as few fields as possible. Returns undefined if the apply does not
- * go back, the manifest has the object recreated, or no such fields explain the rejection.
+ * Handles a rejected rollback or revert. Returns the manifest with an annotation that keeps the live value of as few
+ * fields as possible, so that the cluster accepts it. Returns undefined if the apply does not return to an earlier
+ * version, if the manifest allows recreating the object, or if keeping fields does not help.
  */
 export async function keepIrreversibleFields(
   apply: Recreation,
@@ -87,7 +94,7 @@ function listNames(list: JsonValue | undefined): string[] | undefined {
 
 function mayKeep(path: FieldPath, next: Unstructured, live: Unstructured): boolean {
   if (REQUIRED_SECTIONS.includes(path[0]!) || (live.apiVersion === "v1" && live.kind === "Pod")) return false;
-  // The earlier Pods could not mount a claim whose template is gone.
+  // Keep nothing if the earlier version has a claim template that the live object lacks: its Pods could not mount it.
   const claims = listClaimTemplates(live);
   if (listClaimTemplates(next).keys().some((name) => !claims.has(name))) return false;
   return !path.some((key) => DEFINES_VERSION.test(key)) &&

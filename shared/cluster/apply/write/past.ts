@@ -10,7 +10,10 @@ export interface Past {
   listVersions(): Promise<{ manifest: Unstructured; hasSucceeded: boolean }[]>;
 }
 
-/** Returns the paths that go back: all in a rollback, and otherwise those whose change since a success is reverted. */
+/**
+ * Returns those of `paths` that the apply returns to an earlier value. In a rollback, that is all of them. Otherwise, a
+ * path counts if its desired value was once deployed successfully and was changed afterwards.
+ */
 export async function selectReturning(
   past: Past,
   desired: Unstructured,

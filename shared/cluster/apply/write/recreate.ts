@@ -77,7 +77,11 @@ export function mayRecreate(desired: Unstructured, release: Release): true | str
     : true;
 }
 
-/** Like {@link mayRecreate}, but a rollback deletes no data, and cannot be fixed by editing its manifest. */
+/**
+ * Returns true if the object may be recreated, and otherwise advice for the user. It is like {@link mayRecreate},
+ * except in a rollback. A rollback must delete no data, so it never recreates bound storage or an object that contains
+ * others. It also gets different advice, because its manifest cannot be edited.
+ */
 export function checkPermission({ desired, release, options }: Recreation, live: Unstructured): true | string {
   const allowed = mayRecreate(desired, release);
   if (!options.past?.isRollback || goesToHub(release, parseApiVersion(desired.apiVersion).group)) return allowed;
@@ -88,7 +92,10 @@ export function checkPermission({ desired, release, options }: Recreation, live:
     : `a rollback does not recreate a ${live.kind}, so commit a manifest that the cluster accepts`;
 }
 
-/** Whether the object is known to hold no stored data. */
+/**
+ * Whether the object is known to be safe to recreate: it is of a built-in kind that neither stores data nor contains
+ * other objects.
+ */
 function isDisposable(object: Unstructured): boolean {
   return isBuiltIn(object) && !isStorage(object) && !isContainerKind(object);
 }
@@ -98,7 +105,10 @@ export function isBuiltIn({ apiVersion, kind }: Unstructured): boolean {
   return findBuiltinSchema(group, version, kind) !== undefined;
 }
 
-/** Whether the apply undoes a version that has allowed recreating the object. The way back needs that too. */
+/**
+ * Whether the apply reverts these immutable fields, and the live version allowed recreating the object. If changing the
+ * fields was allowed to recreate it, changing them back is too.
+ */
 async function undoesRecreation(
   { desired, release, options: { past } }: Recreation,
   live: Unstructured,

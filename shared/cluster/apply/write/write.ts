@@ -52,7 +52,7 @@ export async function createObject(context: WriteContext, manifest: Unstructured
   }
 }
 
-/** Sends an ordinary create request, which treats unknown fields as an apply does. */
+/** Creates the object with a plain create request, and handles unknown fields in the same way as an apply. */
 export function sendCreate(
   { target, resource, release }: Omit<WriteContext, "options">,
   manifest: Unstructured,
