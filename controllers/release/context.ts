@@ -30,7 +30,10 @@ export interface ReconcilerDeps extends ReleaseDeps {
   lostClusters: Set<string>;
   /** Keys of Releases that wait for their chart's dependencies to be fetched. */
   waitingForCharts: Set<string>;
-  /** By the key of a Release, the referenced objects that its latest reconcile has read. Its status shows that later. */
+  /**
+   * The versions of the ConfigMaps and Secrets that each Release read in its latest reconcile, by the Release's key.
+   * The Release's status reports them only later.
+   */
   valueReads: Map<string, ReferenceVersions>;
   /** Keys of Releases whose running render is slow, not counting its waits. */
   slowRenders: Set<string>;

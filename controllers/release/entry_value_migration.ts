@@ -1,7 +1,8 @@
 /**
- * Moves the values that Git lacks from the spec of a following root to a Secret. Version 0.5.0 left them in the spec, where
- * the role `view` reads them and plans show them. A root that is applied from a manifest keeps its spec, and gets a record
- * of the references instead.
+ * Migrates a following root that version 0.5.0 created. That version stored the entry point's values that are not in
+ * Git in the root's spec, where plans and users with the role `view` can see them. This module moves them to a Secret.
+ * If the root is itself applied from a manifest, its spec is left alone, and an annotation records the references to
+ * the Secret.
  * @module
  */
 import { Buffer } from "node:buffer";
@@ -34,20 +35,30 @@ import { currentArtifact, type FoundSource } from "../../shared/release/render/s
 import { createEngines, listArtifact } from "../../shared/render/pipeline/mod.ts";
 import type { ReconcileContext } from "./context.ts";
 
-/** Keeps the controller from fighting an unknown tool that restores the spec. */
+/**
+ * Marks a root whose values were already moved. If an unknown tool then restores the spec, the controller does not move
+ * them again, so the two do not fight.
+ */
 const MOVED = "convoy.kumodo.io/entry-values-moved";
-/** The tools that apply a manifest, which then has the values too. */
+/**
+ * Matches the field managers of tools that apply the root from a manifest. That manifest then contains the values too.
+ */
 const APPLIER = /^(argocd-|kustomize-controller|helm|kubectl-client-side-apply)/;
 
 export class EntryValueMigration {
-  /** The digest of what was last checked in vain, by the root's key. */
+  /**
+   * For each root's key, a digest of the inputs of the last attempt that changed nothing, so that it is not repeated.
+   */
   readonly #checked = new Map<string, string>();
 
   forget(key: string): void {
     this.#checked.delete(key);
   }
 
-  /** Never fails the reconcile. @returns the delay in ms before another attempt, or 1 if the root has changed */
+  /**
+   * Migrates the Release if it is a root that needs it. A failure does not fail the reconcile.
+   * @returns the delay in ms before another attempt, or 1 if the root was updated
+   */
   async run(ctx: ReconcileContext): Promise<number | undefined> {
     const { release, events } = ctx;
     const settings = release.spec.render.convert;
@@ -67,17 +78,19 @@ export class EntryValueMigration {
     const forCommit = forSpec + source.artifact.digest;
     if ([forSpec, forCommit].includes(this.#checked.get(key) ?? "")) return undefined;
     try {
-      // The salt is the same in each attempt, so that a failed one leaves no Secret behind.
+      // The Secret's name depends on the salt. Use the same salt in each attempt, so that a failed one leaves no extra
+      // Secret.
       const salt = keepsSpec ? recorded?.salt ?? sha256(`salt ${release.metadata.uid}`) : undefined;
       const extracted = hasReferences && !keepsSpec
         ? { settings, values: {}, readable: [] }
         : await extract(ctx, settings, source, salt);
       const hasChanged = extracted && await (salt ? record(ctx, extracted, digest, salt) : move(ctx, extracted));
-      // A manifest can restore the same spec, which then needs its record again.
+      // Do not remember a successful attempt: a manifest can restore the old root, which must then be migrated again.
       if (hasChanged) this.#checked.delete(key);
       else this.#checked.set(key, extracted ? forSpec : forCommit);
       for (const place of extracted?.readable ?? []) {
-        const message = `The role view and plans can read ${place}, because a template or a setting needs its value`;
+        const message =
+          `Plans and users with the role view can read ${place}, because a template or a setting needs its value`;
         events.event(release, "Warning", "EntryValuesReadable", `${message}. If it is a password, move it to a Secret`);
       }
       return hasChanged ? 1 : undefined;
@@ -86,7 +99,7 @@ export class EntryValueMigration {
       if (hasReason(error, "Conflict")) return 1;
       if (error instanceof NotReadyError) return error.retryMs;
       if (error instanceof StatusError && isTransient(error)) return POLL_MS;
-      // An attempt converts the repository several times, so only the next commit causes another.
+      // An attempt is expensive, because it converts the repository several times. Retry only at the next commit.
       this.#checked.set(key, forCommit);
       const message = `Cannot move the entry point's values to a Secret: ${(error as Error).message}`;
       events.event(release, "Warning", "EntryValuesReadable", `${message}. Run convoy bootstrap --from again`);
@@ -103,7 +116,10 @@ function isApplied(root: Release): boolean {
     );
 }
 
-/** Returns undefined while a switched application cannot be converted, because its uses of the values are unknown. */
+/**
+ * Separates the entry point's values from the conversion settings. Returns undefined while an application that was
+ * switched to Convoy cannot be converted, because it is then unknown which values that application uses.
+ */
 async function extract(
   ctx: ReconcileContext,
   settings: ConvertSettings,
@@ -150,7 +166,11 @@ async function move(ctx: ReconcileContext, { settings, values }: EntryValues): P
   return true;
 }
 
-/** Leaves the spec as it is. Returns whether the root has changed. @throws StatusError */
+/**
+ * Stores the values in a Secret, and records the references to it in an annotation, without changing the spec. Returns
+ * whether the root has changed.
+ * @throws StatusError
+ */
 async function record(
   ctx: ReconcileContext,
   { settings: { computed }, values }: EntryValues,
@@ -185,18 +205,21 @@ async function createSecret(ctx: ReconcileContext, name: string, values: EntryVa
     const { data = {} } = await client.get<Secret>(SECRETS, metadata, { signal });
     if (entries.some(([key, value]) => data[key] !== value)) throw error;
   });
-  // The root can apply a Release that names the Secret only if its account may read that.
+  // Check that the root's ServiceAccount may read the Secret. Otherwise it cannot apply a Release that refers to it.
   await (await getTarget(ctx)).client.get(SECRETS, metadata, { signal });
 }
 
-/** Removes an earlier record. Writes nothing if the entry point has changed meanwhile. */
+/**
+ * Adds annotations to the root, and applies `changes` to its conversion settings. It drops an earlier
+ * `ENTRY_REFERENCES` annotation. Writes nothing if the entry point has changed since the reconcile read the root.
+ */
 async function updateRoot(
   { release, client, signal, writer }: ReconcileContext,
   added: Record<string, string>,
   changes?: Pick<ConvertSettings, "objects" | "computed">,
 ): Promise<void> {
   const live = await client.get<Release>(RELEASES, release.metadata, { signal });
-  // A switch may have changed the other settings meanwhile.
+  // Start from the live settings, because `convoy switch` may have changed some of them meanwhile.
   const { convert } = live.spec.render;
   if (!convert || !equalJson(convert.objects as JsonValue, release.spec.render.convert!.objects as JsonValue)) return;
   const { [ENTRY_REFERENCES]: _, ...annotations } = live.metadata.annotations ?? {};

@@ -64,7 +64,7 @@ export class ReleaseReconciler {
     const writer = { ...this.deps.writer, signal };
     const ctx = await load({ ...this.deps, writer }, this.#caches, cached, signal);
     if (!ctx) return RELIST_POLL_MS;
-    // This precedes the render, which would copy the values to the root's Releases.
+    // Move the entry point's values to a Secret before rendering, which would copy them to the root's Releases.
     const entryValuesRetry = await this.#entryValues.run(ctx);
     if (entryValuesRetry === 1) return 1;
     const deletionPoll = await reviewPostponedDeletion(ctx);
@@ -107,7 +107,7 @@ export class ReleaseReconciler {
   async #reportError(key: string, error: unknown): Promise<never> {
     const message = this.#failures.record(key, error, this.deps.clock.monotonic());
     const release = this.deps.releases.get(key);
-    // The log has the first error, which is the more useful one.
+    // Ignore a failure to write the report. The original error is more useful, so that one is thrown and logged.
     if (message && release) await reportFailedWrite(this.deps, release, message).catch(() => {});
     throw error;
   }

@@ -23,7 +23,8 @@ interface SearchOptions {
 }
 
 /**
- * Returns the matching objects, the kinds that were listed across the cluster, and an error for each that could not be.
+ * Lists the objects of all kinds that match a label selector. Also returns the kinds that it listed cluster-wide, and
+ * an error for each kind that it could not list.
  * @throws TargetError, TransportError when the target cannot be reached
  */
 export async function listLabeled(

@@ -28,7 +28,7 @@ interface RedactionContext {
   objects?: readonly Unstructured[] | undefined;
   /** Returns texts whose words may be shown, such as the Release's spec or a chart's templates. */
   publicTexts?: (() => Iterable<string>) | undefined;
-  /** Images that may be shown as a whole. A tag such as `1.27.3` would not pass as words. */
+  /** Image references that may be shown whole. Checking them word by word would hide a tag such as `1.27.3`. */
   publicImages?: readonly string[] | undefined;
 }
 

@@ -100,8 +100,8 @@ export interface Shard {
   /** The shard's Releases, and terminating Releases of other shards that a deletion may have to wait for. */
   readonly listedReleases: Informer<Release>;
   /**
-   * Reaches the Clusters of all shards, for reads of an Argo CD or Flux that deploys from another cluster. The first call
-   * starts to cache all Clusters.
+   * Returns the Clusters of all shards and the connections to them. This is for reading the objects of an Argo CD or
+   * Flux that runs on another cluster. The first call starts to cache all Clusters.
    */
   reachAllClusters(signal: AbortSignal): Promise<ClusterReach>;
 }

@@ -34,7 +34,7 @@ export class SourceFailure extends Error {
   override readonly name = "SourceFailure";
   /** The delay that the server requested with Retry-After, for this failure or its cause. */
   readonly retryAfterMs: number | undefined;
-  /** The message without its `advice`, for a caller that has no source object and gives its own. */
+  /** The message without its `advice`. It is for a caller that has no source object, and so gives its own advice. */
   readonly problem: string | undefined;
 
   constructor(

@@ -42,7 +42,10 @@ export interface ApplyContext {
   findOperatorWait?(item: ApplyItem): Promise<OperatorWait | undefined>;
   /** Whether to leave the remaining items unsent. */
   shouldYield?(): boolean;
-  /** If set, the generated keys that the apply removes from a Secret are kept on the cluster. */
+  /**
+   * The Render being applied. If it is set, generated keys that the apply removes from a Secret are saved in a second
+   * Secret.
+   */
   render?: AppliedRender;
   /** Awaited before an object is deleted for recreation. */
   onRecreate?(item: ApplyItem): Promise<void>;
@@ -103,7 +106,8 @@ export async function applyItem(
           owner: outcome.owner,
         };
       case "terminating":
-        // Such a child waits for a user, which must not hold the other manifests of its parent.
+        // A child Release whose deletion is paused waits for a user. Accept it, so that it does not block the parent's
+        // other manifests.
         if (item.group === GROUP && item.kind === "Release" && isDeletionPaused(outcome.live as unknown as Release)) {
           return { state: "accepted", change: "unchanged", modified: false };
         }

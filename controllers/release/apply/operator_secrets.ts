@@ -23,7 +23,7 @@ type Context =
   & Uses<"status" | "renderer" | "events">;
 
 interface PendingChange {
-  /** The ms since Convoy has changed the operator's object. */
+  /** The time in ms since Convoy changed the operator's object, such as an ExternalSecret. */
   age: number;
   /** Whether the operator reports the object as healthy, although it has not acted on the change. */
   isIgnored?: boolean;
@@ -71,7 +71,10 @@ export function createOperatorWaits(ctx: Context): (item: ApplyItem) => Promise<
   };
 }
 
-/** Whether the wait for this change has made an earlier rollout time out. A rollback in between undoes the change. */
+/**
+ * Whether the previous rollout timed out with the same digest of this configuration, and so waited for the same change.
+ * A rollback between the two rollouts undoes the change, so the result is then false.
+ */
 async function hasFailedWith(ctx: Context, item: ApplyItem, { annotation }: ConfigRead): Promise<boolean> {
   const { release, rendered, status: { history = [] } } = ctx;
   const last = history.findLast(({ renderRef, result }) => renderRef !== rendered.renderRef && result !== "Superseded");
@@ -80,7 +83,10 @@ async function hasFailedWith(ctx: Context, item: ApplyItem, { annotation }: Conf
   return !!manifest && readDigest(manifest, annotation) === readDigest(item.object, annotation);
 }
 
-/** Returns undefined if the operator has acted on the last change of its object. */
+/**
+ * Returns the change that an operator has yet to act on, for an object such as an ExternalSecret. Returns undefined if
+ * the operator has acted on the object's last change.
+ */
 async function findPendingChange(
   ctx: Context,
   { object }: ConfigRead,

@@ -1,8 +1,8 @@
 /**
- * Keeps the generated keys that a rollout removes from a Secret on the cluster, for as long as stored data may need them.
- * They are in a second Secret, which no workload refers to and which the claims own, so Kubernetes deletes it with them.
- * If the data is outside the cluster, the first Secret owns it.
- *
+ * Saves the generated keys, such as passwords, that a rollout removes from a Secret, because a database or volume may
+ * still need them. They are copied to a second Secret, which no workload refers to. The PersistentVolumeClaims with the
+ * data own that copy, so Kubernetes deletes it with them. If the data is outside the cluster, the original Secret owns
+ * the copy.
  * @module
  */
 import { type Release, SECRETS } from "../../../shared/api/mod.ts";
@@ -35,7 +35,7 @@ import type { Uses } from "../context.ts";
 
 const FIELD_MANAGER = "convoy-removed-keys";
 
-/** The Render that is being applied, and the hub's client to read it. */
+/** The name of the Render that is being applied, and a client for reading it from the hub. */
 export interface AppliedRender extends Uses<"client"> {
   renderRef: string;
 }
@@ -43,7 +43,8 @@ export interface AppliedRender extends Uses<"client"> {
 type Context = AppliedRender & Uses<"release" | "target" | "signal">;
 
 /**
- * Call before the manifest replaces the live object. If the cluster forbids the copy, only a Render has the values.
+ * Copies the generated keys that `manifest` removes from the live Secret to a second Secret. Call it before the
+ * manifest is applied. If the cluster forbids the copy, the values remain only in a stored Render.
  * @throws StatusError if a request fails for another reason
  */
 export async function saveRemovedKeys(ctx: Context, live: Unstructured, manifest: Unstructured): Promise<void> {
@@ -61,7 +62,7 @@ export async function saveRemovedKeys(ctx: Context, live: Unstructured, manifest
       owners.push({ apiVersion: "v1", kind: live.kind, name: live.metadata.name, uid: live.metadata.uid! });
     }
     for (const claim of await unlessForbidden(findNeedingClaims(live, uses, reader)) ?? []) {
-      // An owner cannot be in another namespace.
+      // An owner reference cannot cross namespaces, so a claim in another namespace is replaced by its volume.
       const owner = claim.metadata.namespace === live.metadata.namespace
         ? claim
         : await unlessForbidden(reader.get(VOLUMES, `${getField(claim, "spec", "volumeName")}`));
@@ -82,7 +83,10 @@ export async function saveRemovedKeys(ctx: Context, live: Unstructured, manifest
   await unlessForbidden(target.client[saved ? "update" : "create"](SECRETS, secret, getOptions(ctx)));
 }
 
-/** Call after an apply. Deletes the copies of the values that the Secret has again, or still has. */
+/**
+ * Deletes the values that {@link saveRemovedKeys} has copied, if the applied Secret has them again or still has them.
+ * Call it after an apply.
+ */
 export async function dropRestoredKeys(
   ctx: Context,
   manifest: Unstructured,
@@ -105,14 +109,17 @@ export async function dropRestoredKeys(
   );
 }
 
-/** Maps the keys that the live Secret may have got as generated values to the last Render with each. */
+/**
+ * Returns the keys of the live Secret whose values may have been generated. Each key maps to the name of the last
+ * Render that has it.
+ */
 async function findGeneratedKeys(
   { release, client, renderRef }: Context,
   live: Unstructured,
 ): Promise<Map<string, string>> {
   const { renders = [], renderRef: appliedRef } = release.status ?? {};
   const keys = new Map<string, string>();
-  // The records of an earlier Release were deleted with it, so each key of a chart's Secret counts.
+  // The Secret comes from an earlier Release, whose records were deleted with it. Any key may therefore be generated.
   if (isInherited(live, release) && (await tryGetRender(client, release.metadata, renderRef))?.clusterValues) {
     return new Map(secretData(live).keys().map((key) => [key, renderRef]));
   }

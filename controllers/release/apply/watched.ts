@@ -32,7 +32,10 @@ export function findWatched(target: Target, item: ApplyItem): { object: Unstruct
   return undefined;
 }
 
-/** Returns false if a watch shows that the object is missing or has no owner label. */
+/**
+ * Whether the live object may belong to a Release. It is false only if a watch shows that the object is missing or has
+ * no owner label.
+ */
 export function mayHaveOwner(target: Target, item: ApplyItem): boolean {
   const watched = findWatched(target, item);
   return !watched || watched.object !== undefined;

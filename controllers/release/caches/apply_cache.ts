@@ -7,7 +7,10 @@ import type { ApplyProgress } from "../../../shared/release/changes/fleet_limit.
 import { isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 
 export type ApplyResult =
-  /** `modified`: the apply created the object or changed its generation. `kept`: the fields that cannot go back. */
+  /**
+   * `modified` means that the apply created the object or changed its generation. `kept` lists the fields that the
+   * apply left alone, because the cluster cannot change them back.
+   */
   | { state: "accepted"; change: "created" | "changed" | "unchanged" | "adopted"; modified?: boolean; kept?: string[] }
   | { state: "waiting"; detail: string }
   /** `isTransient`: the target responded with 429 or 5xx. `isUnserved`: it does not serve the object's kind. */
@@ -56,21 +59,27 @@ export class ApplyCache {
   restore: RetryState = { attempts: 0, dueAt: 0 };
   /** Inputs that were rendered and fully applied. While they stay the same, the Render is not loaded. */
   settled: { inputs: string; renderRef: string } | undefined;
-  /** The Render and generation that were found to change no object of a Release that the hub does not have. */
+  /** The Render and generation for which `recordOverwrites` found nothing, so that it need not check them again. */
   overwritesNothing: string | undefined;
   /** `Target.epoch` at the last apply. */
   epoch: number | undefined;
-  /** The dry runs for `spec.hub.maxDelete`. They precede {@link reset}, and are kept until the apply is complete. */
+  /**
+   * The results of the dry runs that check `spec.hub.maxDelete`. The check runs before {@link reset}, so they are kept
+   * until the apply is complete.
+   */
   readonly dryRuns: ApplyProgress["dryRuns"] = new Map();
-  /** Whether the last reconcile has left objects unsent only to free its worker. */
+  /** Whether the last reconcile stopped before it had applied all objects, only to free its worker. */
   hasYielded = false;
 
-  /** Whether the results stay valid for this apply. */
+  /** Whether the cached results belong to this apply and can be reused. */
   isFor(release: Release, renderRef: string, { scope }: ApplyPlan): boolean {
     return scope !== "All" && this.#applyId === identifyApply(release, renderRef);
   }
 
-  /** Returns what the earlier reconciles have done of this apply. A reconcile calls it once. */
+  /**
+   * Returns the progress that earlier reconciles have made on this apply. It resets `hasYielded`, so call it only once
+   * in each reconcile.
+   */
   takeProgress(release: Release, renderRef: string, plan: ApplyPlan): ApplyProgress {
     const isSame = this.isFor(release, renderRef, plan);
     const isContinued = isSame && this.hasYielded;

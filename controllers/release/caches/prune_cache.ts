@@ -15,7 +15,9 @@ export class PruneCache {
   handover: { since: number; reported: boolean } | undefined;
   /** The IDs of the entries that the uninstall identified by `uninstallId` has removed. */
   removed = { uninstallId: "", ids: new Set<string>() };
-  /** The IDs of the entries that were handed over while the uninstall has to wait. */
+  /**
+   * The IDs of the inventory entries whose objects were handed over to other Releases before the uninstall could run.
+   */
   readonly handedOver = new Set<string>();
   /** Entries recovered from owner labels because the inventory was missing at finalization. */
   recovered: ManagedEntry[] | undefined;
@@ -30,7 +32,7 @@ export interface PruneResult {
   pending: string[];
   /** Objects that a guard is holding, with the reason. The rollout succeeds without their deletion. */
   held: string[];
-  /** Whether the wait of one of the `held` objects ends without a user. */
+  /** Whether at least one of the `held` objects waits for something that needs no action from a user. */
   endsByItself?: boolean | undefined;
   /** See `status.deferredPrune`. */
   deferred?: string | undefined;

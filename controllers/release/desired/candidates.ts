@@ -57,7 +57,10 @@ function checkFixIsFetched({ release, status, syncRequest }: CandidateContext): 
   const isFetching = pendingFetchRequest(release) && syncRequest !== release.metadata.annotations?.[SYNC_REQUESTED_AT];
   const current = { ...release, status };
   if (!isFetching || !status.next || !findOpenRollback(current) || isRolledBack(current)) return undefined;
-  return new Blocked("WaitingForSync", "The Release was rolled back, and waits for the fetch that may find its fix");
+  return new Blocked(
+    "WaitingForSync",
+    "The Release was rolled back, and waits for its source to be fetched, which may bring a fix",
+  );
 }
 
 /** Returns the Render of the source's current artifact. */
@@ -75,7 +78,8 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (source instanceof Blocked) return source;
   // A remote that is not fixed to one version can change with any fetch, even if the source's artifact does not.
   if (!source.remotes?.some(({ dependency }) => isMovingRemote(dependency))) waitingForCharts.delete(keyOf(release));
-  // A supplier does not wait for a reader that is blocked, so it may have changed the values and reported success.
+  // A Release that applies a ConfigMap or Secret does not wait for blocked Releases to read it. If this one was
+  // blocked, its values may have changed meanwhile, so read them again.
   const wasBlocked = listReferences(status).some(({ version }) => version === UNREAD);
   const inputs = await renderer.loader.read(release, target, {
     refresh,

@@ -68,7 +68,10 @@ export function withoutMovedObjects({ release, peers }: Uses<"release" | "peers"
   return items.filter((item) => !claimed.has(item.id));
 }
 
-/** Selects the cluster values that may have been rotated since the source has yielded the Render. */
+/**
+ * Returns the Secret values that the chart read from the cluster, and that may have been rotated since this Render was
+ * created.
+ */
 async function selectStaleValues(
   ctx: Uses<"release" | "status" | "renderer" | "syncRequest">,
   rendered: Rendered,
@@ -78,11 +81,11 @@ async function selectStaleValues(
   if (history.some(({ action }, at) => action === "Rollback" && history[at - 1]?.renderRef === renderRef)) {
     return clusterValues;
   }
-  // The chart has just read the cluster for a new Render, and for a sync.
+  // For a new Render or a sync request, the chart has just read the cluster, so no value is stale.
   const isFresh = renderRef !== activeRender(ctx.status)?.renderRef || isReapplyRequested(ctx);
   if (isFresh || !appliedRef || clusterValues.length === 0) return [];
   if (renderRef === appliedRef) return clusterValues;
-  // An unfinished rollout may have yet to write the values that it changes.
+  // Omit the values that this unfinished rollout changes, because it may not have written them yet.
   const applied = await ctx.renderer.loadContent(ctx.release, appliedRef);
   return clusterValues.filter((value) =>
     readValue(rendered.objects, value) === readValue(applied?.objects ?? [], value)
@@ -90,10 +93,10 @@ async function selectStaleValues(
 }
 
 /**
- * Returns the objects of a Render, with the live values of the Secret keys that its chart has read from the cluster earlier.
- *
- * @param isRestored whether a pin or a rollback has selected it. Workloads whose configuration stays the same then keep
- * their live digests
+ * Returns the objects of a Render, in which the Secret values that its chart once read from the cluster are replaced
+ * with the current live values.
+ * @param isRestored whether a pin or a rollback selected the Render. If so, workloads whose configuration stays the
+ * same keep their live configuration digests
  */
 export async function keepLiveValues(
   ctx: Uses<"release" | "status" | "client" | "renderer" | "syncRequest">,

@@ -112,7 +112,10 @@ async function isStillRunning(ctx: HookContext, found: LiveObject): Promise<bool
   return usesGenericRules(live as JsonObject) ? isCustomRunActive(ctx, found) : await hasRunningContainer(ctx, live);
 }
 
-/** Whether a controller has started the run, and neither its record nor its status shows an end. */
+/**
+ * Whether a hook of a custom kind is running: its controller has written a status, and neither that status nor the
+ * hook's record in the inventory shows that it has ended.
+ */
 function isCustomRunActive({ inventory, operation: { now } }: HookContext, { key, live }: LiveObject): boolean {
   const hasEnded = recordedHooks(inventory()).some((record) =>
     entryId(hookObject(record)) === entryId(key) && belongsToHookRun(live, record) && finishTime(record)
@@ -135,7 +138,10 @@ function hasUnrecordedSuccess(ctx: HookContext, hook: RenderHook, { live }: Live
   return state === "Healthy" && !isUnverified;
 }
 
-/** Decides between recreating and updating a hook that does not run to completion. */
+/**
+ * Whether to delete and recreate a hook that does not run to completion, such as a ServiceAccount, instead of updating
+ * it.
+ */
 async function shouldRecreate(ctx: HookContext, hook: RenderHook, { resource }: LiveObject): Promise<boolean> {
   const { release, target, signal } = ctx;
   if (!hook.deleteBefore) return false;

@@ -145,7 +145,8 @@ export async function checkOwnershipBeforeHooks(
   if (!(isFirst || isMoving) || !hooks.some(({ phase }) => phase === "PreApply" || phase === "Sync")) return;
   const others = peers.list(release, true);
   const listed = new Set(others.flatMap((peer) => peer.entries().map(entryId)));
-  // No peer lists the objects of a Release that the hub does not have.
+  // A Release that is no longer in the hub has no inventory, so a first rollout also checks the unlisted objects that
+  // may have an owner label.
   const candidates = items.filter((item) =>
     !isContainerKind(item.object) && (listed.has(item.id) || (isFirst && mayHaveOwner(ctx.target, item)))
   );

@@ -18,7 +18,7 @@ export interface HookOperation {
   now: number;
   /** The default timeout of a hook. */
   timeout: number;
-  /** How long a hook may wait to start by default, if that is less. */
+  /** How long a hook without a timeout of its own may wait to start, in ms. It can be shorter than `timeout`. */
   startTimeout?: number;
   /** Whether the health loop cannot report results. A started hook may then have finished, so it does not time out. */
   isUnobserved?: boolean;

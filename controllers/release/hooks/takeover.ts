@@ -1,4 +1,8 @@
-/** Decides at the start of a takeover which hooks it skips. The history keeps that for the rest of the rollout. @module */
+/**
+ * Decides which hooks to skip when a Release starts to take over an application that is already deployed. The decision
+ * is stored in `status.history`, and applies to the rest of the rollout.
+ * @module
+ */
 import {
   type Blocked,
   catchTargetErrors,

@@ -49,7 +49,10 @@ export async function uninstall(
   return await runPhase(ctx, hooks, "PostDelete") ?? await cleanUpHooks(ctx, recordedHooks(ctx.inventory()));
 }
 
-/** Hands over what it can while the deletion is postponed. The entries stay in the inventory, so that a revert gets the objects back. */
+/**
+ * While the Release's deletion is postponed, hands over the objects that other Releases already apply. Their entries
+ * stay in the inventory, so that the Release gets the objects back if its removal is reverted.
+ */
 export async function handOverBeforeDeletion(ctx: ReconcileContext): Promise<void> {
   const { release, pruneCache } = ctx;
   if (isDeletedOrRetired(release)) return;
@@ -64,7 +67,10 @@ function omitHandedOver({ pruneCache }: Uses<"pruneCache">, entries: readonly Ma
   return entries.filter((entry) => !pruneCache.handedOver.has(entryId(entry)));
 }
 
-/** Hands over the objects that other Releases already apply. Whatever delays the uninstall can be waiting for those Releases. */
+/**
+ * Hands over the objects that other Releases already apply. This cannot wait for the uninstall, because the uninstall
+ * may itself be waiting for those Releases.
+ */
 async function handOverClaimed(ctx: UninstallContext, entries: readonly ManagedEntry[]): Promise<void> {
   const records = recordedHooks(ctx.inventory());
   if (records.some(isDeleteHook) || (await findNewOwners(ctx, entries, false)).size === 0) return;

@@ -187,7 +187,12 @@ async function restoreInventory(
     return true;
   } catch (error) {
     if (!hasReason(error, "Forbidden")) throw error;
-    events.event(release, "Warning", "HookFailed", "Cannot run delete hooks: the ReleaseInventory cannot be recreated");
+    events.event(
+      release,
+      "Warning",
+      "HookFailed",
+      "Cannot run delete hooks: the ReleaseInventory cannot be recreated, because the hub forbids it",
+    );
     return false;
   }
 }

@@ -56,14 +56,18 @@ export const manageMode: Mode<Subject> = {
       target: subject.cluster.target,
     });
     if (invalid) return invalid;
-    // This precedes the gates, so that a user can review all Releases at once, also those that wait for others.
+    // Record the overwrites before checking the gates, so that a user can review all Releases at once, including those
+    // that wait for others.
     const status = await recordOverwrites(ctx, subject);
     if (status instanceof Blocked) return status;
     ctx.status = status;
     const hold = await findFirstHold(ctx, ROLLOUT_GATES, subject) ?? await checkToolIsStopped(ctx);
     if (hold) return hold;
     if (subject.isProvisional && await ctx.renderer.loader.hasNewCapabilities(ctx.release, subject.cluster.target)) {
-      throw new NotReadyError("The cluster's capabilities have changed since the chart was rendered", 0);
+      throw new NotReadyError(
+        "The cluster's capabilities have changed since the chart was rendered, so it is rendered again",
+        0,
+      );
     }
     return await checkRollout(ctx, subject);
   },

@@ -96,7 +96,10 @@ export async function continueObservation(ctx: ReconcileContext, blocked: Blocke
   return { ...outcome, blocked, isSyncHandled: true, requeueAfter: outcome.blocked?.requeueAfter };
 }
 
-/** The user has chosen to withhold the Secret, so the application has not failed. */
+/**
+ * Reports a render as "Not compared" instead of failed, if it only lacks a Secret that a read-only Cluster hides. The
+ * user has chosen to withhold the Secret, so the application has not failed.
+ */
 function excuseUnreadableSecret(
   { release, clusters }: ReconcileContext,
   subject: Observed | Blocked,

@@ -1,4 +1,8 @@
-/** Postpones the deletion of a child, and withdraws that when a revert restores it. @module */
+/**
+ * Postpones the deletion of a child Release with an annotation, and removes that annotation when a revert restores the
+ * child.
+ * @module
+ */
 import {
   DELETION_POSTPONED,
   describePausedUninstall,
@@ -14,7 +18,7 @@ import { FAST_POLL_MS } from "../../../shared/release/common/mod.ts";
 import { isStaleChild } from "../../../shared/release/peers/peers.ts";
 import type { Uses } from "../context.ts";
 
-/** Like `removeObject`, but only annotates a paused Release that it would delete. */
+/** Like `removeObject`, except for a paused Release: instead of deleting it, annotates it to postpone its deletion. */
 export const removeOrPostpone: typeof removeObject = async (target, resource, key, release, options) => {
   const isChild = resource.group === GROUP && resource.kind === RELEASES.kind;
   const child = isChild && await ifReadable((target.unconfined ?? target).client.get<Release>(RELEASES, key));
@@ -30,8 +34,9 @@ export function postponeDeletion(client: KubeClient, child: Release): Promise<vo
 }
 
 /**
- * Removes the annotation from a Release that its parent or set wants again. Returns the delay of the next check in ms,
- * because they can be in another shard. It is 1 after the removal, which outdates the Release that the reconcile has read.
+ * Cancels a postponed deletion, by removing the annotation, if the Release's parent or ReleaseSet wants it again.
+ * @returns the delay in ms until the next check. Polling is needed because the parent or set can be in another shard.
+ * The delay is 1 after the annotation is removed, because the reconcile's copy of the Release is then outdated
  */
 export async function reviewPostponedDeletion(
   { release, peers, client }: Uses<"release" | "peers" | "client">,

@@ -1,4 +1,8 @@
-/** Deletes removed ReleaseSets, after taking over the Releases that are pruned with them. @module */
+/**
+ * Deletes the ReleaseSets that were removed from a parent's Render. The parent first adopts their Releases, in order to
+ * prune those later.
+ * @module
+ */
 import { isReleaseSet, RELEASES } from "../../../shared/api/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
@@ -24,8 +28,9 @@ import type { PruneContext, StaleObjects } from "./types.ts";
 import { removeEntries } from "./remove.ts";
 
 /**
- * Deletes the removed sets before the prune is due, because what replaces a set cannot become healthy while that keeps
- * its Releases. This uninstalls nothing yet. Returns undefined if there is no set to delete.
+ * Deletes the removed ReleaseSets before the rollout reaches its prune, because a set's replacement cannot become
+ * healthy while the old set still has the Releases. This uninstalls nothing yet. Returns undefined if there is no set
+ * to delete.
  */
 export async function pruneSetsEarly(
   ctx: PruneContext,
@@ -50,8 +55,9 @@ function listDeletedSets(changes: ChangeSet): ManagedEntry[] {
 }
 
 /**
- * Call it once the prune limit has passed. The rest is pruned by the next reconcile, because the Releases may need it for
- * their uninstall. Returns undefined if there is no set to delete.
+ * Adds the Releases of the removed ReleaseSets to the parent's inventory, and deletes the sets. Call it only after
+ * `checkPruneLimit` has allowed the prune. The other removed objects are left to the next reconcile, because the
+ * Releases may need them to uninstall. Returns undefined if there is no set to delete.
  */
 export async function deleteSets(
   ctx: PruneContext,
@@ -63,10 +69,11 @@ export async function deleteSets(
   const sets = [...outcomes].flatMap(([entry, { kind }]) => ["keep", "hold", "gone"].includes(kind) ? [] : [entry]);
   if (sets.length === 0) return undefined;
   const members = sets.flatMap((entry) => getMembers(changes.get(entry))!);
-  // The inventory comes first and the sets last, so that a crash at any point loses no Release.
+  // Write the inventory first and delete the sets last, so that a crash at any point leaves no Release untracked.
   const entries = [...managedEntries(ctx.inventory()), ...members.map(({ entry }) => entry)].map(toMembershipEntry);
   await membershipWriter.run({ writer, release, inventory: ctx.inventory(), entries });
-  // The parent has not created them, so its own client refuses. This one also acts as its ServiceAccount.
+  // The parent's own client refuses to write Releases that the parent has not created. The unconfined client allows it,
+  // and still acts as the parent's ServiceAccount.
   const { client } = target.unconfined!;
   const failures: string[] = [];
   await forEachLimit(members, async ({ entry, release: member }) => {

@@ -1,4 +1,8 @@
-/** Finds the ConfigMaps and Secrets that an observed Render changes or removes, and from which other Releases read values. @module */
+/**
+ * Finds the ConfigMaps and Secrets that a new Render of an observing Release changes or removes, if other Releases read
+ * values from them.
+ * @module
+ */
 import type { ChangedValues } from "../../../shared/api/history/mod.ts";
 import { formatReference, type Reference } from "../../../shared/api/state/mod.ts";
 import { impersonation } from "../../../shared/cluster/apply/mod.ts";
@@ -11,10 +15,14 @@ import { entryId, type EntryKey, monitoredEntries } from "../../../shared/status
 import type { Uses } from "../context.ts";
 import { hasValueReaders } from "../status/value_readers.ts";
 
-/** Allows for the clock of the cluster, whose times also have no fractions of a second. */
+/** The tolerance for timestamps from the cluster, whose clock can differ and which omits fractions of a second. */
 const CLOCK_SKEW_MS = 3_000;
 
-/** It must run before the previous Render is deleted. @param keys the objects of the new Render */
+/**
+ * Lists the ConfigMaps and Secrets that differ between the previous Render and the new one, and that a Release reads
+ * values from. Call it before the previous Render is deleted.
+ * @param keys the objects of the new Render
+ */
 export async function listChangedValues(
   ctx: Uses<"release" | "status" | "inventory" | "releases" | "renderer" | "now" | "signal">,
   { target, rendered }: Pick<RenderContext, "target" | "rendered">,
@@ -37,10 +45,10 @@ export async function listChangedValues(
     const isSame = (other: KubeObject | undefined): boolean =>
       data && other ? hasSameData(readObjectData(other, kind === "Secret"), data, undefined) : !data && !other;
     if (isSame(findOld(key))) continue;
-    // The other tool may have fetched and applied the commit first.
+    // Read the live object, because Argo CD or Flux may have applied the commit before Convoy saw it.
     const request = target.client.get(DATA_RESOURCES[kind], { namespace, name }, { ...impersonation(release), signal });
     const live = await ignoreForbidden(ignoreNotFound(request));
-    // A deletion has no time, but has made the previous Render differ from the cluster.
+    // A deleted object has no timestamp. Use the time at which `InSync` became False, which the deletion has caused.
     const inSync = findCondition(ctx.status.conditions, "InSync");
     const times = live
       ? live.metadata.managedFields?.map(({ time }) => time)

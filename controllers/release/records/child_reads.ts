@@ -1,4 +1,8 @@
-/** Maintains `status.childReads` of a parent: the files that children will read once it has applied their manifests. @module */
+/**
+ * Maintains a parent's `status.childReads`, which lists the files that its children will read once the parent has
+ * applied their manifests.
+ * @module
+ */
 import { listSourceUses, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { unlessRejected } from "../../../shared/base/errors/mod.ts";
@@ -13,7 +17,7 @@ import { indexManifests, type Manifests } from "../status/manifest_differences.t
 import { HEAD_START_MS } from "./parent_changes.ts";
 import { ReadPredictor } from "./read_predictor.ts";
 
-/** These limit the paths of all children and of one, in characters. */
+/** The limits on the total length of the recorded paths, in characters: for all children, and for one child. */
 const MAX_LENGTH = 131_072;
 const MAX_CHILD_LENGTH = 16_384;
 const MIN_CHILD_LENGTH = 128;
@@ -21,11 +25,14 @@ const ARTIFACT_POLL_MS = 5_000;
 
 interface RecordedReads {
   childReads: ReleaseStatus["childReads"];
-  /** The ms until another reconcile has to record them. */
+  /** The delay in ms before another reconcile has to compute `childReads` again. */
   requeueAfter?: number | undefined;
 }
 
-/** Updates the written status. Returns the ms until another reconcile has to do that. */
+/**
+ * Updates `childReads` in the status that this reconcile has written. Returns the delay in ms before another reconcile
+ * has to try again, if one is needed.
+ */
 export async function recordChildReads(ctx: ReconcileContext): Promise<number | undefined> {
   const { metadata, status } = ctx.statusWriter.written;
   if (!status || metadata.deletionTimestamp) return undefined;
@@ -34,7 +41,10 @@ export async function recordChildReads(ctx: ReconcileContext): Promise<number | 
   return requeueAfter;
 }
 
-/** Reads no file for a rollout that applies its manifests within seconds. */
+/**
+ * Computes `status.childReads`. It waits for `HEAD_START_MS` after a rollout starts, so that it reads no files for a
+ * rollout that applies its manifests within seconds.
+ */
 async function findChildReads(ctx: ReconcileContext, status: ReleaseStatus): Promise<RecordedReads> {
   const { release, renderer, repositories, artifacts, now } = ctx;
   const { next, history, renderRef: applied, childReads } = status;
@@ -56,7 +66,7 @@ async function findChildReads(ctx: ReconcileContext, status: ReleaseStatus): Pro
   const load = async (name: string | undefined): Promise<Manifests> =>
     indexManifests(release, (name ? await renderer.loadContent(release, name) : undefined)?.objects ?? [], new Set());
   const manifests = await load(renderRef);
-  // An unfinished rollout may have applied a child's manifest, or not.
+  // An unfinished rollout may or may not have applied a child's manifest, so compare with each Render that may be live.
   const earlier = isApplied ? [history!.at(-2)?.renderRef] : [applied, ...next && last ? [last.renderRef] : []];
   const previous = await Promise.all(earlier.map(load));
   const predictor = new ReadPredictor(ctx, use, repository, manifests);
@@ -73,7 +83,7 @@ async function findChildReads(ctx: ReconcileContext, status: ReleaseStatus): Pro
   return { childReads: { renderRef, revision: artifact.revision, children } };
 }
 
-/** Whether each child has seen its manifest, and so reports its own files. */
+/** Whether every child's status is for its current spec, so that the child itself reports which files it reads. */
 function areChildrenCurrent({ inventory, releases, sets }: ReconcileContext): boolean {
   return managedEntries(inventory()).filter((entry) => isChildId(entryId(entry))).every((entry) => {
     const child = (entry.kind === "Release" ? releases : sets).get(keyOf({ metadata: entry }));

@@ -1,4 +1,7 @@
-/** Finds the files of a parent's branch that a child's manifest leads to, without applying it. @module */
+/**
+ * Predicts which files of the parent's Git branch a child will read, from the child's manifest and without applying it.
+ * @module
+ */
 import { posix } from "node:path";
 import {
   followsSameRef,
@@ -28,16 +31,22 @@ import { parseEntryId } from "../../../shared/status/inventory/mod.ts";
 import type { ReconcileContext } from "../context.ts";
 import { indexManifests, type Manifests } from "../status/manifest_differences.ts";
 
-/** Limits the nested parents that are rendered below one child. */
+/** The deepest nesting of parents that is rendered below one child. */
 const MAX_DEPTH = 5;
 
-/** The Releases that a manifest stands for, by the settings that select their files, and the other paths that it reads. */
+/**
+ * What a child's manifest expands to. `releases` has its Releases, keyed by the settings that select their files.
+ * `paths` has the other paths that it reads, such as the files of a ReleaseSet's items.
+ */
 interface Expansion {
   releases: Map<string, Release>;
   paths: string[];
 }
 
-/** An instance serves one Render at one commit. The API server has not validated the manifests. */
+/**
+ * Predicts the files that the children in one Render read at one commit. The manifests can be malformed, because the
+ * API server has not validated them.
+ */
 export class ReadPredictor {
   readonly #hub = new HubChanges();
   readonly #view: HubView;
@@ -57,7 +66,8 @@ export class ReadPredictor {
   }
 
   /**
-   * Returns what the manifest's Releases read, except for those that read the same files with each previous manifest.
+   * Returns the paths that the manifest's Releases read. It omits a Release that reads the same files under every
+   * manifest in `previous`.
    * @throws ArtifactError
    */
   async listNewReads(id: string, manifest: Unstructured, previous: (Unstructured | undefined)[]): Promise<string[]> {
@@ -81,7 +91,10 @@ export class ReadPredictor {
     }
   }
 
-  /** Returns a repository with the files of this one, or undefined if it follows another branch. A missing one counts as this one. */
+  /**
+   * Returns the GitRepository whose files stand for those of `key`, or undefined if `key` follows another branch than
+   * the parent. If `key` does not exist, it is assumed to be the parent's repository.
+   */
   #findRepository(key: string): GitRepository | undefined {
     const { repository } = this;
     const live = this.ctx.repositories.get(key);
@@ -113,14 +126,17 @@ export class ReadPredictor {
     return { releases, paths };
   }
 
-  /** Returns the specs of a set's Releases and the files of its items. If those are unknown, what it names stands in. */
+  /**
+   * Returns the specs of a ReleaseSet's Releases and the files that define its items. If the set cannot be fully
+   * resolved, it falls back on the set's template and the paths in its spec.
+   */
   async #resolve({ metadata, spec: written }: ReleaseSet): Promise<{ specs: unknown[]; paths: string[] }> {
     const template = getField(written, "template", "spec");
     if (getField(template, "observeOnly") || getField(written, "items", "pullRequests")) {
       return { specs: [], paths: [] };
     }
     const spec = releaseSetSpec.safeParse(written).data;
-    // A Cluster, Grant or ConfigMap of the Render can be malformed too.
+    // Ignore a TypeError, because a Cluster, Grant or ConfigMap in the Render can be malformed too.
     const result = spec &&
       await unlessRejected(
         TypeError,
@@ -134,7 +150,7 @@ export class ReadPredictor {
     const { directories = [], files: patterns = [] } = spec?.items?.git ?? {};
     const items = [...directories, ...patterns].map(toFixedPath);
     const path = toFixedPath(getString(template, "source", "git", "path") ?? ".");
-    // The path of an item has no fixed part, and the patterns say more.
+    // Omit a template path that has no fixed prefix if the set has item patterns, because those are more specific.
     const isNamed = getField(template, "source", "git") !== undefined && (path !== "." || items.length === 0);
     return { specs: [...specs, template], paths: [...items, ...isNamed ? [path] : []] };
   }
@@ -146,7 +162,7 @@ export class ReadPredictor {
       .map((use) => use && this.#findRepository(sourceObjectKey(use))?.status?.artifact);
     const paths = values ? [...(await recordValuesReads(artifacts, values, render.helm, tenant)).reached] : [];
     if (!git || !own || git.path.includes("${{")) return paths;
-    // Only the builds of a conversion show which files it reads.
+    // The files that a conversion reads are only known after running it, so assume the whole repository.
     if (render.convert) return ["."];
     const { reached } = await recordSourceReads(artifacts, own, git.path, render, tenant);
     paths.push(...listNamedPaths(release.spec), ...reached.map((path) => posix.join(".", path)));
@@ -164,21 +180,21 @@ export class ReadPredictor {
   }
 
   /**
-   * Renders a nested parent in the namespace and with the access of this one, because nothing has admitted its own.
-   * Returns no objects if that fails.
+   * Renders a child that is itself a parent, and returns no objects if that fails. It uses the namespace and
+   * permissions of the Release being reconciled, because the API server has not admitted the child's own yet.
    */
   async #render({ metadata: { name }, spec: child }: Release, artifact: ArtifactRef): Promise<readonly Unstructured[]> {
     const { ctx, use: { metadata, spec: { source } } } = this;
     const { path } = child.source.git!;
     const spec = { ...ctx.release.spec, source: { ...source, git: { ...source.git!, path } }, render: child.render };
-    // The renderer caches one result for each UID.
+    // The renderer caches one result for each UID, so give each nested parent a UID of its own.
     const uid = `${metadata.uid} ${sha256(canonicalJson([name, spec]))}`;
     const release = { ...ctx.release, metadata: { namespace: metadata.namespace!, name, uid }, spec, status: {} };
     const target = (): ReturnType<typeof getTarget> => getTarget(ctx);
     const render = async (): Promise<readonly Unstructured[]> => {
       const values = getValuesUse(release) && { values: artifact };
       const loaded = await loadSource({ ...ctx, release }, { artifact, path, ...values });
-      // Unlike the renderer's loader, this one starts no watches.
+      // Use a new loader, because the renderer's own would start watches.
       const inputs = await new RenderInputLoader(ctx.client, ctx.clock).read(release, target, {});
       if (loaded instanceof Blocked || inputs instanceof Blocked) return [];
       const rendered = await ctx.renderer.render(release, loaded, { inputs, target, signal: ctx.signal });

@@ -1,4 +1,8 @@
-/** Records which updates of another tool's ConfigMaps and Secrets have left a Render as it was. @module */
+/**
+ * Records that another tool has updated a ConfigMap or Secret that a Release reads, and that the Render stayed the
+ * same.
+ * @module
+ */
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import type { ReferenceVersions } from "../../../shared/api/state/mod.ts";
 
@@ -10,7 +14,10 @@ export interface Confirmation {
   read: ReferenceVersions | undefined;
 }
 
-/** Returns the same row if there is nothing to add. */
+/**
+ * Adds the times of newer ConfigMap and Secret updates to `row.unchangedBy`, if the row is for the confirmed Render.
+ * Returns the same row if there is nothing to add.
+ */
 export function recordUnchangedValues<T extends Row>(row: T, { renderRef, read }: Confirmation): T {
   const updates = [...row.renderRef === renderRef && read || []].flatMap(([reference, { writtenAt }]) =>
     writtenAt && Date.parse(writtenAt) > Date.parse(row.unchangedBy?.[reference] ?? row.time)

@@ -1,6 +1,7 @@
 /**
- * Lets the restored Releases of a cluster share one search of all its kinds. A Release applies nothing before its check,
- * so an earlier search shows every kind that can have objects with its owner label. It then lists only those kinds.
+ * Finds untracked objects after the hub is restored from a backup. All Releases of a cluster share one search of all
+ * kinds, and each then lists only the kinds in which that search found its owner label. The shared result misses no
+ * kind, because a restored Release applies nothing before this check.
  * @module
  */
 import { getRestoreState } from "../../../shared/api/mod.ts";
@@ -16,7 +17,7 @@ const MAX_AGE_MS = 60_000;
 type Owners = Map<string, Set<string | undefined>>;
 
 interface Search {
-  /** Identifies the restore, and the state of the cluster that a restore of its own replaces. */
+  /** Identifies the hub's restore and the state of the cluster, so that restoring either one starts a new search. */
   basis: string;
   expiresAt: number;
   owners: Promise<Owners>;
@@ -26,10 +27,13 @@ const searches = new WeakMap<Target, Search>();
 
 type Context = Uses<"release" | "target" | "signal" | "inventory" | "clock">;
 
-/** Has the result of {@link findUntracked} for a Release that has not changed its cluster since the restore. */
+/**
+ * Like {@link findUntracked}, but uses the cluster's shared search. The Release must not have changed its cluster since
+ * the restore.
+ */
 export async function findUntrackedAfterRestore(ctx: Context): Promise<Recovery> {
   const { metadata, spec } = ctx.release;
-  // The target of a parent also includes the hub.
+  // A parent also has objects in the hub, which the shared search of the cluster does not cover.
   if (spec.hub) return await findUntracked(ctx);
   const owners = await joinSearch(ctx);
   return await findUntracked(ctx, (kind) => owners.get(formatKind(kind))?.has(metadata.uid) ?? true);

@@ -1,6 +1,7 @@
 /**
- * Finds what a new Release would change in the objects of a Release that the hub does not have, as after the loss of its
- * store. Only that Release knew whether the source's version was rolled back or held.
+ * Finds what a new Release would overwrite in objects that a lost Release deployed. A Release is lost if the hub no
+ * longer has it, for example after the hub's store was lost. The changes need a review, because only the lost Release
+ * knew whether the source's current version had been rolled back or held.
  * @module
  */
 import {
@@ -36,13 +37,14 @@ export async function recordOverwrites(
   const ctx = { ...reconcile, target };
   const { release, status, applyCache } = ctx;
   const { overwrites, ...rest } = status;
-  // A restore has its own check. So has `convoy switch`, after which a converted Release takes over from its tool.
+  // Skip this check after a restore, and for a converted Release that `convoy switch` lets take over from Argo CD or
+  // Flux. Both have checks of their own.
   const isChecked = getRestoreState(release) || (release.spec.convertedFrom && status.observedSince);
   if (activeRender(status) || isChecked) return overwrites ? rest : status;
   if (overwrites?.renderRef === renderRef && status.approval?.renderRef === renderRef) return status;
   const inputs = `${renderRef} ${release.metadata.generation}`;
   if (applyCache.overwritesNothing === inputs) return rest;
-  // Objects in the hub keep their labels when their parent is deleted. Each child is checked by itself.
+  // Skip objects in the hub, which keep their owner labels when their parent is deleted. Each child runs its own check.
   const items = all.filter(({ group, object }) => !goesToHub(release, group) && !findSkipMarker(object));
   const isInherited = await hasFormerOwner(ctx, items);
   if (typeof isInherited !== "boolean") return isInherited;
@@ -52,7 +54,8 @@ export async function recordOverwrites(
     return rest;
   }
   const { approval } = status;
-  // Under manual sync, a request that names no revision can have arrived before this check.
+  // Under manual sync, an approval that names no revision may be older than this check, so it does not cover the
+  // overwrites.
   const isUnnamed = approval && !overwrites &&
     !release.metadata.annotations?.[SYNC_APPROVES]?.startsWith(`${approval.request} `);
   return {
@@ -66,7 +69,10 @@ export async function recordOverwrites(
   };
 }
 
-/** Whether an object belongs to an earlier Release of this name. That of another name is a conflict, which no sync ends. */
+/**
+ * Whether any of the objects belongs to an earlier Release with the same name. An object of a Release with another name
+ * does not count: that is an ownership conflict, which a sync does not resolve.
+ */
 async function hasFormerOwner(
   ctx: Uses<"release" | "target" | "signal" | "clock">,
   items: readonly ApplyItem[],
@@ -85,7 +91,8 @@ async function hasFormerOwner(
       if (live && !live.metadata.deletionTimestamp && checkOwnership(live, release) === "former") isFound = true;
     } catch (error) {
       if (!isRejection(error)) throw error;
-      // The apply reports a lasting rejection. A custom kind can depend on a webhook that this Release installs.
+      // Block only on a transient error for a built-in kind. The apply reports a permanent error, and a custom kind can
+      // depend on a webhook that this Release has yet to install.
       if (error instanceof StatusError && isTransient(error) && !item.group.includes(".")) {
         failure = new Rejected(`Cannot read ${formatObjectRef(item)}: ${error.message}`, error);
       }

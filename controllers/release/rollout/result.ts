@@ -153,7 +153,9 @@ export function toRolloutResult(
   return { ...result, unpruned, keptFields, waves, verdict, requeueAfter, healthOutage: ctx.healthOutage };
 }
 
-/** An object that was not sent keeps its record. */
+/**
+ * Returns the value for `status.keptFields`. An object that this reconcile has not applied keeps its previous entry.
+ */
 function collectKeptFields(
   { status, applyCache: { results } }: Uses<"status" | "applyCache">,
   entries: readonly RolloutEntry[],

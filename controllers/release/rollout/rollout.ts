@@ -162,7 +162,7 @@ function describeApplied(
   }
   if (blocked) return blocked;
   if (!summary.complete || pending.length + held.length === 0) return summary;
-  // While the rollout waits, the deletion guard has not been asked which of the objects stay.
+  // Do not say "to be deleted" while the rollout waits, because the deletion guard may still keep some of the objects.
   const label = next.do === "wait" ? "removed from the Render" : "to be deleted";
   const message = [
     summary.message,

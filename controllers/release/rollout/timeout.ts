@@ -8,8 +8,8 @@ import type { Uses } from "../context.ts";
 import type { Wave } from "./evaluate.ts";
 
 /**
- * Returns the timeout in ms. If the tool that the Release replaces has no limit, the timeout starts again with each wave, and
- * does not expire while objects are progressing without a fault.
+ * Returns the rollout's timeout in ms. If the Release replaces a tool that has no timeout, `spec.timeout` is extended
+ * up to a limit: it restarts with each wave, and does not expire while objects are progressing without a fault.
  */
 export function getRolloutTimeout(
   { release, status, now, inventory }: Uses<"release" | "status" | "now" | "inventory">,
@@ -30,6 +30,6 @@ export function getRolloutTimeout(
 }
 
 function isProgressing({ state, pods, cause = "" }: InventoryEntry): boolean {
-  // A failing probe and a wait for a node are a normal part of a start.
+  // A failing probe or a wait for a node is normal while a Pod starts, so it still counts as progress.
   return state === "Progressing" && !pods?.fault && !isContainerFailure(cause);
 }

@@ -60,7 +60,8 @@ export function takeCauses(
       !(trigger === "Sync" && awaitsFetch) &&
       (!isFallback || IN_PLACE.includes(trigger) || trigger === "Unpause" && plan.rollout === "Retry"),
   );
-  // One apply acts on all edits since the last one, such as a root's updates of a Release that has only observed.
+  // Drop repeated edits, because one apply covers all edits since the last one. For example, a root can update an
+  // observing Release many times before its first apply.
   const causes = selectCauses(builder, before, desired, pending, hasDrift).filter((cause, index, all) =>
     !all.slice(0, index).some((other) => repeatsEdit(cause, other))
   );
@@ -93,7 +94,7 @@ function selectCauses(
   const actions = select("Restart", "PruneConfirmation");
   if (plan.rollout === "Start") {
     const requests = [...select("Unpause"), ...select("Unpin"), ...select(...SPEC)]
-      // A takeover is not caused by the creation of the Release that has observed until now.
+      // If the Release has only observed until now, its creation is not the cause of this rollout.
       .filter(({ trigger }) => trigger !== "Creation" || !before.observedSince);
     const main = findStartCause(builder, before, desired, [...requests, ...select("Resume")], select("Sync")[0]);
     return [...new Set([main, ...requests, ...overrides, ...actions])];

@@ -77,7 +77,8 @@ export function computeStatus(
     return { status };
   }
 
-  // It may now give objects away, which only another rollout claims back after a revert.
+  // A Release whose deletion is postponed may hand objects over. Mark it as interrupted, so that a revert starts a
+  // rollout that takes them back.
   if (isDeletionPostponed(release) && !release.spec.suspend) status.interruptedBy ??= "Handover";
   recordApproval(builder, outcome);
   if (applied.reason === "WaitingForSync") {
@@ -182,7 +183,7 @@ export function hasChildren(release: Release, inventory: ReleaseInventory | unde
  */
 function recordRollout(builder: StatusBuilder, rollout: RolloutResult | undefined): void {
   const { status, release } = builder;
-  // These describe only the current reconcile. A confirmation covers just the sets that its Applied condition lists.
+  // Reset these fields in every reconcile, so that a confirmation covers only the sets that `Applied` currently lists.
   status.unconfirmedSets = rollout?.unconfirmedSets;
   status.isPruning = rollout?.isPruning;
   if (!rollout) return;
@@ -210,7 +211,8 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult | undefine
   status.renderRef = completed.renderRef;
   // A stored Render says nothing about the submodules of the revision that follows it.
   const submodules = completed.source?.digest === undefined ? pickSubmodules(status.source) : {};
-  // A revert starts no rollout, but brings the digest back. The ID stays, so that a later pin is not taken for the rollback.
+  // A revert in the source starts no rollout, but sets `digest` again, which ends the rollback. Keep the rollback's ID,
+  // so that a later pin is not mistaken for that rollback.
   const stored = status.source?.rollback;
   const rollback = stored && (completed.source?.digest === undefined ? stored : { id: stored.id });
   status.source = completed.source && { ...completed.source, ...submodules, ...rollback && { rollback } };

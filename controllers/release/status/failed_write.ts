@@ -1,6 +1,6 @@
 /**
- * Reports in the condition `Delayed` that the hub keeps rejecting a write. Only a complete reconcile removes it, because
- * that write can follow the computed status.
+ * Sets the condition `Delayed` when the hub keeps rejecting a write. Only a reconcile that runs to its end removes the
+ * condition, because the rejected write can come after the status is computed.
  * @module
  */
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
@@ -12,7 +12,10 @@ export function hasFailedWrite(status: ReleaseStatus | undefined): boolean {
   return findCondition(status?.conditions, "Delayed")?.reason === "WriteFailed";
 }
 
-/** Changes nothing else in the stored status, in case the new one is what the hub rejects. */
+/**
+ * Adds the condition `Delayed` to the stored status. It changes no other field, because the newly computed status may
+ * be what the hub rejects.
+ */
 export async function reportFailedWrite(deps: ReconcilerDeps, cached: Release, message: string): Promise<void> {
   const release = deps.writer.writeCache.newest(cached);
   const { status, metadata: { generation: observedGeneration } } = release;

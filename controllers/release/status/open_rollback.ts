@@ -1,4 +1,8 @@
-/** Maintains `status.source.rollback`, which keeps what a user has rolled back away until a fix is named or deployed. @module */
+/**
+ * Maintains `status.source.rollback`, which lists the Renders that a user has rolled back. It keeps them from being
+ * deployed again until a fix is named or deployed.
+ * @module
+ */
 import { withChangingCommit } from "../../../shared/api/history/mod.ts";
 import { findOpenRollback } from "../../../shared/api/mod.ts";
 import { activePin, isRollbackPin, pickRevisions } from "../../../shared/api/state/mod.ts";
@@ -7,7 +11,10 @@ import type { StatusBuilder } from "./builder.ts";
 
 const MAX_UNDONE = 10;
 
-/** Once the rollout of a rollback's pin has started, records each Render that the Release has had since it left that one. */
+/**
+ * Records the Renders that a rollback undoes, once the rollback's rollout has started. These are all Renders that the
+ * Release has rolled out since it last ran the rollback's target.
+ */
 export function recordRollback({ release, status, wallTime }: StatusBuilder): void {
   const { history = [], source } = status;
   const target = isRollbackPin(release.spec) && activePin(release, wallTime)?.renderRef;
@@ -25,7 +32,9 @@ export function recordRollback({ release, status, wallTime }: StatusBuilder): vo
   status.source = { ...pickRevisions(source), ...pickSubmodules(source), rollback: { id, undone } };
 }
 
-/** Call it when the rollout of another Render of the source or the set starts. */
+/**
+ * Removes `status.source.rollback`. Call it when a rollout starts for another Render from the source or the ReleaseSet.
+ */
 export function forgetRollback({ status }: StatusBuilder): void {
   if (!status.source?.rollback) return;
   const { rollback: _, ...source } = status.source;

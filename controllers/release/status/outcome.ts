@@ -13,7 +13,7 @@ export interface Outcome extends Attempt {
   /** The result of `recordStart`, if an apply was started or continued. */
   started?: ReleaseStatus;
   rollout?: RolloutResult;
-  /** What a new observed Render changes for the Releases that read values from its objects. */
+  /** The ConfigMaps and Secrets that a new observed Render changes, and that other Releases read values from. */
   changedValues?: ChangedValues[];
   retirement?: "InProgress" | "Done";
   action?: ActionProgress | undefined;

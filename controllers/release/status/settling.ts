@@ -1,4 +1,8 @@
-/** Marks the successes whose Pods have yet to stay up, in the same write that reports them. Waits rely on these marks. @module */
+/**
+ * Marks a successful rollout or lifecycle action as settling while its new Pods have yet to prove that they stay up.
+ * The mark is in the same status write as the success, because code that waits for the Release relies on it.
+ * @module
+ */
 import type { InventoryEntry, ReleaseInventory, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 
@@ -11,7 +15,10 @@ export function markSettling(
   return markAction(markRollouts(before, status, settling), settling);
 }
 
-/** These are the rollouts that `recordEarlyCrash` can still revoke. A success that was reported without the mark never gets it. */
+/**
+ * Sets `isSettling` on the successful rollouts in the history that `recordEarlyCrash` can still revoke. A success that
+ * was already reported without the mark never gets it.
+ */
 function markRollouts(
   before: ReleaseStatus,
   status: ReleaseStatus,

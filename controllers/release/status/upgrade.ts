@@ -20,14 +20,18 @@ import type { StatusBuilder } from "./builder.ts";
 import { recordRollback } from "./open_rollback.ts";
 import { describeVersion, isVerified } from "./versions.ts";
 
-/** Derives the fields from the conditions, so that upgrading Convoy reapplies nothing that was already applied. */
+/**
+ * Fills in `appliedOverrides`, `appliedGeneration` and other fields that an earlier version did not write. They are
+ * derived from the conditions, so that upgrading Convoy reapplies nothing that was already applied.
+ */
 export function migrateStatus({ release, status, wallTime }: StatusBuilder): void {
   const active = activeRender(status);
   if (!active || status.appliedOverrides !== undefined) return;
   const applied = findCondition(status.conditions, "Applied");
   const { reason = "" } = applied ?? {};
   const request = release.metadata.annotations?.[SYNC_REQUESTED_AT];
-  // Version 0.1.0 recorded no handled sync requests and never requested a fetch, so only one with a fetch is new.
+  // Version 0.1.0 did not record which sync request it had handled, and never requested a fetch. Treat the request as
+  // handled unless it has a pending fetch.
   if (!pendingFetchRequest(release)) status.handledSyncRequest = request;
   const names = (list: readonly { name: string }[] = []) => list.map((m) => m.name).join();
   const hasSameMutations = names(status.mutations) === names(activeMutations(release, wallTime));
@@ -42,7 +46,10 @@ export function migrateStatus({ release, status, wallTime }: StatusBuilder): voi
   }
 }
 
-/** Stores the rollback that a version before 0.6.0 has left open. It shows only in the history and in a missing digest. */
+/**
+ * Sets `status.source.rollback` for a rollback that a version before 0.6.0 started. Those versions show a rollback only
+ * in the history, and by a missing `status.source.digest`.
+ */
 export function migrateRollback(builder: StatusBuilder): void {
   const { history = [], source } = builder.status;
   if (!source || source.rollback) return;
@@ -56,7 +63,7 @@ export function migrateRollback(builder: StatusBuilder): void {
     const rollback = { id: `${entry.startedAt} ${renderRef}`, ...isOpen && { undone: [{ renderRef, revision }] } };
     builder.status.source = { ...source, rollback };
   }
-  // A rollback that has only pinned the result of an automatic one has no entry.
+  // A manual rollback that only pinned the result of an automatic one has no history entry, so record it from the pin.
   recordRollback(builder);
 }
 
@@ -75,7 +82,7 @@ export async function addMissingVersions(
     return status;
   }
   const hasOverrides = status.appliedOverrides !== "none";
-  // The overrides that were applied are no longer in the spec. The next apply records the version.
+  // The applied version cannot be computed if its overrides are no longer in the spec. The next apply records it.
   if (hasOverrides && status.appliedOverrides !== overridesDigest(release, wallTime)) return status;
   const rendered = await renderer.load(release, row, {});
   if (rendered instanceof Blocked) return status;

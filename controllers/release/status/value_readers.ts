@@ -42,7 +42,7 @@ export function indexValueReaders<T extends Reader>(informer: Informer<T>): void
   );
 }
 
-/** Whether a Release reads values from this object of the core group on the Release's cluster. */
+/** Whether any Release reads values from this ConfigMap or Secret on the cluster of `release`. */
 export function hasValueReaders({ release, releases }: Uses<"release" | "releases">, key: EntryKey): boolean {
   const location = formatLocation(clusterKey(release), key.kind, key.namespace, key.name);
   return [...releases.byIndex(BY_REFERENCE, location)].length > 0;
@@ -98,7 +98,8 @@ async function describeOutdatedReader(ctx: ReaderContext, target: Target): Promi
     if (uid === release.metadata.uid || deletionTimestamp) continue;
     for (const reference of listReferences(reader.status)) {
       const { kind, name, clusterNamespace, supplier = "" } = reference;
-      // A reader that was blocked may have just read the old values, and be about to report a success with them.
+      // A Release that was blocked may have just read the old values, and be about to report a success with them. Its
+      // status does not show that yet, so use what its latest reconcile has read.
       const read = reader.kind === "Release" ? ctx.valueReads.get(keyOf(reader)) : undefined;
       const { version } = reference.version === UNREAD && read?.get(formatReference(reference)) || reference;
       const location = locate(reader, reference);

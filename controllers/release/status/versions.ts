@@ -38,7 +38,10 @@ export function recordAppliedVersion(
   status.history = status.history!.with(-1, { ...entry, versions: [...new Set(images)].slice(0, MAX_HISTORY_IMAGES) });
 }
 
-/** Orders a long list of images by their last change, because a set and a summary keep only its start. */
+/**
+ * Sorts a long list of images so that the most recently changed come first, because ReleaseSets and summaries keep only
+ * the start of the list.
+ */
 function putChangesFirst(version: ReleaseVersion, running: ReleaseVersion | undefined): ReleaseVersion {
   const { images = [] } = version;
   if (images.length < MAX_STEP_VERSIONS) return version;

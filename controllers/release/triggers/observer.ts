@@ -14,7 +14,8 @@ export const onInventoryChange: Trigger = ({ inventories, releases, writer }, en
     const release = releases.get(key);
     const needsCorrection = release?.spec.drift.mode === "Correct" && driftChanged(old, inventory);
     if (needsCorrection || hooksChanged(old, inventory)) return enqueue.add(key, true);
-    // The other tool may have deployed another revision of the chart, with other generated values.
+    // Render again after drift, because the other tool may have deployed another chart revision with other generated
+    // values.
     if (release?.spec.observeOnly && release.spec.render.helm && driftChanged(old, inventory)) enqueue.add(key);
     // A change in the number of entries is the controller's own write and gets no priority.
     if (healthChanged(old, inventory)) return enqueue.add(key, old.inventory?.length === inventory.inventory?.length);

@@ -74,7 +74,10 @@ export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory
   });
 }
 
-/** Whether what `markSettling` reports has changed. Pods begin to settle together with a change of their state. */
+/**
+ * Whether Pods that were settling have changed in a way that `markSettling` reports. The start of settling needs no
+ * check here, because it comes with a change of the object's health state.
+ */
 function hasSettled(before: InventoryEntry["pods"], after: InventoryEntry["pods"]): boolean {
   if (before?.phase !== "Settling") return false;
   return before.startedBy !== after?.startedBy ||

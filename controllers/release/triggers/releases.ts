@@ -42,7 +42,8 @@ export const onReleaseProgress: Trigger = ({ releases, inventories, peers, commi
   };
   return [releases.addHandler({
     onUpdate(old, release) {
-      // An annotation, which changes no generation, ends the wait of an uninstall.
+      // The annotation that orphans a Release ends a waiting uninstall. It changes no generation, so enqueue the
+      // Release here.
       if (release.metadata.deletionTimestamp && isOrphaned(release) && !isOrphaned(old)) enqueue.add(keyOf(release));
       if (isDeletionPostponed(release) !== isDeletionPostponed(old)) enqueue.add(keyOf(release));
       const parent = isDeletionPaused(release) !== isDeletionPaused(old) && getOwner(release)?.release;

@@ -1,8 +1,8 @@
 /** Derives the web page of a commit from the URL of its Git repository. @module */
 
-/** A browser cannot reach these hosts under the name that Convoy uses, or they serve no web pages. */
+/** Matches the hosts that get no link, because a browser cannot reach them by this name or they serve no web pages. */
 const WITHOUT_PAGES = /^(localhost|127\.[\d.]+|\[::1\]|.*\.svc|.*\.cluster\.local|git-codecommit\..*)$/;
-/** The other host names of the public services, such as those for SSH on port 443. */
+/** Matches the prefix of a public Git service's alternative host name, such as `ssh.` in `ssh.github.com`. */
 const HOST_ALIAS = /^(?:www|ssh|altssh)\.(?=(?:github\.com|gitlab\.com|bitbucket\.org|dev\.azure\.com)$)/;
 const BITBUCKET_SERVER_SSH_PORT = "7999";
 

@@ -41,8 +41,9 @@ export const systemClock: Clock = {
 const TIMEOUT_PARTS = 4;
 
 /**
- * Like {@link Clock.after}, for a peer's time to respond. It counts in parts, so that a pause of this process, as for a
- * garbage collection, uses up only one of them. A response that arrived meanwhile is then read in time.
+ * Like {@link Clock.after}, for a timeout on a peer's response. The time is split into consecutive timers, so that a
+ * pause of this process, such as a garbage collection, uses up only one of them. A response that arrived during the
+ * pause is then read before the timeout expires.
  */
 export function startPeerTimeout(clock: Clock, ms: number, onTimeout: () => void): () => void {
   let cancel: () => void;

@@ -79,7 +79,10 @@ async function hasLeftObject(deps: ParentDeps, { kind, object, isMissing }: Chil
   return manager !== undefined && await isRemovedBy(deps, manager, "Release", parent);
 }
 
-/** Returns the parent that has yet to prune the child, if that keeps `reader` from deploying further commits. */
+/**
+ * Returns the parent that has removed this child but not pruned it yet, if that parent follows the same revisions as
+ * `reader`. The pending prune then keeps `reader` from deploying further commits.
+ */
 export async function findRemovingParent(
   deps: ParentDeps,
   { kind, object }: Pick<Child, "kind" | "object">,

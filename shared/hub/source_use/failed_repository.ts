@@ -3,7 +3,10 @@ import type { GitRepository, ReleaseSet } from "../../api/mod.ts";
 import { formatRepositoryFailure } from "../../api/state/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 
-/** @param getRepository looks a GitRepository up by its `namespace/name` key */
+/**
+ * Returns a message about the first of the ReleaseSet's GitRepositories whose `Ready` condition is False, if any.
+ * @param getRepository looks a GitRepository up by its `namespace/name` key
+ */
 export async function describeFailedRepository(
   { metadata, status }: ReleaseSet,
   getRepository: (key: string) => GitRepository | undefined | Promise<GitRepository | undefined>,

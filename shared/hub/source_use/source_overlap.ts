@@ -41,7 +41,10 @@ export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): Sour
   return followsSameRef(getOriginal(a, sources) ?? one, getOriginal(b, sources) ?? two) ? "ref" : "remote";
 }
 
-/** Whether two Releases use the same source object. Sets that share a snapshot do not count, because each moves on separately. */
+/**
+ * Whether two Releases use the same source object. It is false for Releases of different ReleaseSets that share a
+ * snapshot of a GitRepository, because each set moves to its next snapshot independently.
+ */
 export function usesSameObject(a: Release, b: Release, sources: SourceDeps): boolean {
   if (sourceKey(a) !== sourceKey(b)) return false;
   return a.metadata.labels?.[RELEASE_SET] === b.metadata.labels?.[RELEASE_SET] ||

@@ -71,7 +71,10 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
   return { ...release, status };
 }
 
-/** Whether the Release is rolled out or observes, and no later commit has changed its own files. It may still affect a parent. */
+/**
+ * Whether the Release is rolled out or observes, and no later commit has changed its own files. Such a commit may still
+ * affect the Release's parent.
+ */
 export function hasUnchangedFiles(repositories: Repositories, release: Release): boolean {
   return (release.spec.observeOnly || isTrue(release, "RolloutSucceeded")) && hasHandledFiles(repositories, release);
 }
@@ -97,13 +100,17 @@ function isApplied(release: Release): boolean {
     isTrue(release, "Applied") && !hasUnappliedAttempt(status);
 }
 
-/** `Applied` alone is no evidence, because it stays while a new spec briefly waits for the parent. */
+/**
+ * Whether the Release has observed its current spec and revision. The `Applied` condition alone does not show that,
+ * because it keeps its value while a new spec briefly waits for the parent.
+ */
 function isObserving(release: Release): boolean {
   const { metadata, spec, status } = release;
   const { next, attemptedRevision, toolObject } = status!;
   if (!next?.observed || next.observed.generation !== metadata.generation || spec.hub) return false;
   const { Applied, InSync } = readReleaseState(release).conditions;
-  // The drift loop compares the recorded commit with the other tool's, and may not read the GitRepository.
+  // Keep the recorded commit while the Release is out of sync and waits for Argo CD or Flux. The drift loop compares
+  // that commit with the tool's, and cannot use the GitRepository instead.
   const awaitsTool = spec.convertedFrom && InSync.current?.status === "False" && !isSyncedByReport(InSync.current) &&
     toolObject?.state !== "Absent";
   return !awaitsTool && next.revision === attemptedRevision && Applied.current?.reason === "ObserveOnly";

@@ -41,7 +41,9 @@ export function storeEarlierFiles(
     for await (const { commit, entry } of files) {
       const [kind, data] = encodeEntry(entry);
       bytes += data.length;
-      if (bytes > MAX_BYTES) throw new ArtifactError("TooLarge", "Cannot store the earlier files: they are too large");
+      if (bytes > MAX_BYTES) {
+        throw new ArtifactError("TooLarge", "Cannot store the files of earlier commits: they are too large");
+      }
       yield { path: `${commit}/${kind}/${entry.path}`, executable: false, data };
     }
   }

@@ -20,7 +20,7 @@ export interface CommitLookup {
   releases: ReleaseLookup;
 }
 
-/** A Git input, as {@link getRenderedSource} has it. */
+/** A Git source of a Release, with the revision and the paths that {@link getRenderedSource} reports for it. */
 export interface GitInput {
   use: Release;
   field: "revision" | "valuesRevision";
@@ -31,7 +31,10 @@ export interface GitInput {
 
 export const NO_REGISTRIES = { HelmRegistry: new Map(), OCIRegistry: new Map() };
 
-/** Returns the files of the last complete apply, or those that an observing Release compares with its cluster. */
+/**
+ * Returns the revision and the files read for the last complete apply. For an observing Release, returns those of the
+ * Render that it compares with its cluster.
+ */
 export function getRenderedSource({ spec, status }: Release): ReleaseStatus["source"] {
   if (!spec.observeOnly) return status?.source;
   const { next, attemptedValuesRevision: valuesRevision } = status ?? {};

@@ -361,7 +361,9 @@ async function* readChunks(
     else for await (const line of response.lines(undefined, { keepEmpty: true })) yield `${line}\n`;
   } catch (error) {
     if (signal?.aborted) throw signal.reason;
-    throw new TransportError(`Cannot ${operation}: the connection was lost before the end`, { cause: error });
+    throw new TransportError(`Cannot ${operation}: the connection was lost before the end of the response`, {
+      cause: error,
+    });
   } finally {
     release();
   }

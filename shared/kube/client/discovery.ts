@@ -144,7 +144,11 @@ export function createRestMapper(client: KubeClient, options: RestMapperOptions)
       const missing = (await known.missingCrds)?.filter((name) => !group || name.endsWith(`.${group}`));
       if (missing?.length === 0 || known.at - known.unchangedSince >= SETTLE_MS) return;
       const cause = missing ? `it lacks ${missing[0]}` : "CustomResourceDefinitions cannot be listed";
-      throw new DiscoveryError(`API discovery must stay unchanged for ${SETTLE_MS / 1000}s first, because ${cause}`);
+      throw new DiscoveryError(
+        `API discovery must stay unchanged for ${
+          SETTLE_MS / 1000
+        }s before Convoy treats a kind as missing, because ${cause}`,
+      );
     },
     invalidate() {
       stale = true;

@@ -5,7 +5,7 @@ const PATTERNS = {
   /** Captures the verb and the resource. */
   RbacDenied: /^\S+ "[^"]*" is forbidden: User ".*" cannot (\w+) resource "([^"]+)"/,
   PatchDenied: /cannot patch resource/,
-  /** Captures the name of the Secret, unless a list was denied. */
+  /** Matches a denied read of Secrets. It captures the Secret's name, unless the request was a list. */
   SecretDenied:
     /(?:secrets "([^"]+)" is forbidden: User "[^"]*" )?cannot (?:get|list) resource "secrets" in API group ""/,
   NamesUser: /\bUser "/,

@@ -1,4 +1,4 @@
-/** Tells a task whether its result depends on an API server. @module */
+/** Lets a caller find out whether a task sends any request to an API server. @module */
 import { AsyncLocalStorage } from "node:async_hooks";
 
 const listeners = new AsyncLocalStorage<() => void>();

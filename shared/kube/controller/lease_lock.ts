@@ -26,7 +26,9 @@ export class LeaseLock {
   hasWritten = false;
   /** Expiry is measured from when a renewal was first seen locally, on the monotonic clock, to tolerate clock skew. */
   #observed = new Map<string, RoleHolder & { expiresAt: number }>();
-  /** The result of the last write, if no other candidate held a role. The next update then needs no read, as in client-go. */
+  /**
+   * The Lease as last written, if no other candidate held a role. The next update then needs no read, as in client-go.
+   */
   #soleLease: Lease | undefined;
 
   constructor(private readonly options: LeaseLockOptions, private readonly durationMs: number) {}
@@ -89,7 +91,7 @@ export class LeaseLock {
       ? await client.patch<Lease>(LEASES, { namespace, name }, { type: "json", body }, { signal })
       : await client[stored ? "update" : "create"](LEASES, lease, { signal });
     this.#observe(written);
-    // A shard reads first, to notice a new one before it chooses its buckets.
+    // A shard does not cache the Lease. It reads it each time, to notice a new shard before it chooses its buckets.
     if (free.size > 0 && holders.size === free.size && !free.values().some(Boolean)) this.#soleLease = written;
     return free;
   }

@@ -68,7 +68,9 @@ export interface ControllerOptions<T extends KubeObject> {
   backoff?: BackoffOptions;
   /** An annotation whose changes also trigger a reconcile. Only the Release controller sets this. */
   syncAnnotation?: string;
-  /** Returns true if the caller enqueues this updated object later. */
+  /**
+   * Returns true if the controller should not enqueue this update, because the caller will enqueue the object later.
+   */
   deferUpdate?: (old: T, object: T) => boolean;
   /** Registers additional event sources and returns a function that removes them. */
   sources?: (enqueue: Enqueue) => () => void;

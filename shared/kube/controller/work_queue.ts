@@ -14,7 +14,7 @@ export interface WorkQueueOptions {
   metrics?: Metrics;
   /** Returns the partition of a key within its namespace. Called each time the key is enqueued. @default a single partition */
   partitionOf?: (key: string) => string;
-  /** Gives a key priority, whatever has enqueued it. Called each time the key is added. */
+  /** Whether a key has priority, regardless of what enqueued it. It is called each time the key is added. */
   hasPriority?: (key: string) => boolean;
   /** Maximum number of keys of one partition that are processed concurrently. @default no limit */
   partitionBudget?: number;

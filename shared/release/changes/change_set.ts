@@ -11,15 +11,15 @@ interface WithMembers {
 }
 
 export interface SetMember {
-  /** What the parent adds to its inventory to prune the Release. */
+  /** The entry that the parent adds to its inventory in order to prune the Release. */
   entry: ManagedEntry;
   release: Release;
 }
 
 export type ObjectChange =
   /**
-   * With `keepsObjects`, it is a Release whose own objects stay on their cluster. With `wasPostponed`, it is a Release
-   * whose deletion has passed the limits earlier, and then had to wait.
+   * `keepsObjects` marks a Release whose own objects stay on their cluster. `wasPostponed` marks a Release whose
+   * deletion passed the prune limits earlier, and was then postponed.
    */
   | { action: "Delete"; keepsObjects?: true; wasPostponed?: true } & WithMembers
   /** The object stays, and no Release manages it any longer. */
@@ -37,11 +37,13 @@ export type ObjectChange =
     heldBy?: string;
     /** Whether a user can release the object. */
     isDoubt?: boolean;
-    /** Whether a wait that does not hold the rollout ends without a user. */
+    /** For a wait that does not block the rollout, whether it ends without any action from a user. */
     endsByItself?: true;
-    /** The removed child, if another Release already needs some of its objects while the rest has to wait. */
+    /** The removed child Release, if it has to hand over some objects now while its other objects still wait. */
     givingChild?: Release;
-    /** Whether it is a deleted ReleaseSet, whose entry only stands for its remaining Releases. */
+    /**
+     * Whether the object is a ReleaseSet that is already deleted. Its entry remains only until its Releases are gone.
+     */
     isGone?: true;
   } & WithMembers
   | { action: "Unknown"; message: string };
@@ -59,7 +61,10 @@ export function keepsObjects(change: ObjectChange | undefined): boolean {
   return change?.action === "Delete" && change.keepsObjects === true;
 }
 
-/** Whether the deletion was counted and confirmed earlier, as that of a removed set's Release is together with the set. */
+/**
+ * Whether the deletion has already passed the prune limits and confirmations. For example, the Releases of a removed
+ * ReleaseSet pass them together with the set.
+ */
 export function hasPassedLimits(entry: ManagedEntry, change: ObjectChange | undefined): boolean {
   return Boolean(entry.removedSet) || (change?.action === "Delete" && change.wasPostponed === true);
 }

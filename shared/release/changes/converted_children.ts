@@ -1,6 +1,7 @@
 /**
- * Decides whether Convoy uninstalls an application that a following root no longer renders. Only the stored Release
- * counts, so the removing commit cannot widen a deletion. `simulateDeletions` predicts what the other tool does instead.
+ * Decides whether Convoy uninstalls an application that a following root no longer renders. The decision uses only the
+ * Release as it is stored in the hub, so the commit that removes the application cannot also make it delete more. To
+ * predict what Argo CD or Flux would delete, see `simulateDeletions`.
  * @module
  */
 import { type ConvertedFrom, formatOrigin, isOrphaned, type Release, RELEASES } from "../../api/mod.ts";

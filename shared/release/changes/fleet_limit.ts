@@ -40,7 +40,10 @@ export function isFleetObject(release: Release, { group = "", kind }: EntryKey):
   return goesToHub(release, group) && FLEET_KINDS.has(`${group}/${kind}`);
 }
 
-/** Omits the sets that observe and the applications that another tool deploys, whose removal deletes nothing on a cluster. It reads the live specs. */
+/**
+ * Returns the entries without the observe-only ReleaseSets and the applications that another tool deploys, because
+ * removing those deletes nothing on a cluster. It reads their live specs from the hub.
+ */
 export async function omitObserving<T extends EntryKey>(
   { client }: Uses<"client">,
   entries: readonly T[],

@@ -1,4 +1,8 @@
-/** Tells an apply how the manifest of its object has changed, for the ignore rules with `applyChanges`. @module */
+/**
+ * Finds how an object's manifest has changed since an earlier Render. An apply needs that for the `spec.drift.ignore`
+ * rules that set `applyChanges`.
+ * @module
+ */
 import type { Release, ReleaseStatus } from "../../api/mod.ts";
 import { desiredObject, type FindChange } from "../../cluster/apply/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
@@ -26,8 +30,9 @@ export function selectTakeoverBase({ spec }: Release, status: ReleaseStatus): Re
 }
 
 /**
- * Compares a Render with that of {@link findBaseRender}. If an incomplete rollout has changed an object's ignored fields
- * since, the object's record names that rollout's Render instead.
+ * Returns a function that finds how an object's manifest differs from the one in the Render of {@link findBaseRender}.
+ * If an incomplete rollout has since changed the object's ignored fields, the live object records that rollout's
+ * Render, and the comparison uses it instead.
  */
 export function createChangeFinder(
   { release, status, client }: Uses<"release" | "status" | "client">,
@@ -47,7 +52,7 @@ export function createChangeFinder(
   };
   return (item) => async (record = "") => {
     const [since, recorded] = record.split(" to ");
-    // An object that is new since the base was created by an incomplete rollout.
+    // If the base Render lacks the object, an incomplete rollout has created it, so search those Renders too.
     for (const name of [since === base ? recorded : undefined, base, ...incomplete]) {
       if (name === renderRef) return undefined;
       const before = name && await findManifest(name, item);

@@ -1,4 +1,4 @@
-/** Gives an apply the earlier manifests of its object. @module */
+/** Looks up an object's manifests in earlier Renders, for use when the object is applied. @module */
 import { isFailedResult } from "../../api/history/mod.ts";
 import { desiredObject, type Past } from "../../cluster/apply/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
@@ -8,9 +8,11 @@ import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/mod.ts";
 
 /**
- * Returns undefined once the Render's rollout has succeeded. What the cluster then rejects was changed by someone else,
- * and remains drift.
- * @param mayRollBack whether a stored Render that is not rolled out yet stands for a rollback, as in its dry run
+ * Returns access to the object's earlier manifests, and whether this apply is a rollback. Returns undefined once the
+ * Render's rollout has succeeded: a field that the cluster rejects after that was changed by someone else, and remains
+ * drift.
+ * @param mayRollBack whether to treat a stored Render that is not rolled out yet as a rollback, as in a rollback's dry
+ * run
  */
 export function findPast(
   { release, status, client }: Uses<"release" | "status" | "client">,
@@ -21,7 +23,8 @@ export function findPast(
   const { history = [], renders = [], next } = status;
   const current = history.at(-1)?.renderRef === renderRef ? history.at(-1) : undefined;
   if (current && isRolloutSucceeded(status)) return undefined;
-  // An upgrade of Convoy must not restart Pods by completing a rollout that an earlier version has failed.
+  // Leave a rollout failed if an earlier version of Convoy failed it. Completing it after an upgrade could restart
+  // Pods.
   if (current && isFailedResult(current.result) && !current.mayKeepFields) return undefined;
   const isStored = (name: string | undefined): boolean => renders.some((row) => row.renderRef === name);
   const loadManifest = async (name: string): Promise<Unstructured | undefined> => {

@@ -1,4 +1,8 @@
-/** Lets a parent finish its rollouts while the uninstall of a child that it has removed waits for a user. @module */
+/**
+ * Handles removed child Releases that are paused. Their uninstall waits for a user, while the parent can still finish
+ * its rollouts.
+ * @module
+ */
 import { describePausedUninstall, GROUP, isDeletionPaused, isDeletionPostponed } from "../../api/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -6,7 +10,10 @@ import type { ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ChangeSet } from "./change_set.ts";
 
-/** A child that has been unpaused gets the action `Delete`, which any other decision replaces. */
+/**
+ * Returns `Wait` for each removed child whose deletion is paused, and `Delete` for each postponed one that has since
+ * been unpaused. Any other decision about the child overrides that `Delete`.
+ */
 export async function decidePausedChildren(
   { release, peers }: Uses<"release" | "peers">,
   stale: readonly ManagedEntry[],

@@ -1,4 +1,4 @@
-/** Tells a wait for a working ReleaseSet from one that needs a user. @module */
+/** Determines whether a wait for a ReleaseSet will end by itself, or needs action from a user. @module */
 import type { Release, ReleaseSet } from "../../api/mod.ts";
 import { readAwaitedRevision } from "../../api/preview/mod.ts";
 import { activePin, getRolloutCondition, hasUnrecordedInputs, listSteps } from "../../api/state/mod.ts";
@@ -6,8 +6,9 @@ import { findCondition } from "../../kube/controller/mod.ts";
 import type { Uses } from "../context.ts";
 
 /**
- * Whether a Render or a preview is going to show by itself which objects the set's newest revision has.
- * @param member undefined if the set has yet to create the Release
+ * Whether a Render or a preview will appear, without action from a user, that shows which objects the set's newest
+ * revision has.
+ * @param member the set's Release, or undefined if the set has yet to create it
  */
 export function isAboutToShow(
   { release, peers: { sets } }: Uses<"release" | "peers">,
@@ -19,7 +20,7 @@ export function isAboutToShow(
   const hasFailed = findCondition(member?.status?.conditions, "Applied")?.status === "False";
   if (hasFailed || (member && (member.spec.suspend || activePin(member)))) return false;
   const isUnread = sets!.sharesSource(set, release) && !sets!.hasReadSource(set, release);
-  // A set makes previews only once its rollout has stopped to wait.
+  // A set creates previews only when its rollout pauses to wait, so they are still to come while it is progressing.
   if (isUnread || rollout?.reason === "Progressing") return true;
   if (!member || set.spec.strategy.commits === "Follow") return false;
   const newest = set.status?.revision;

@@ -107,8 +107,8 @@ export interface PruneLimit {
 type LimitContext = RemoveContext & Uses<"status" | "rendered" | "inventory">;
 
 /**
- * Returns the hold if deleting the entries has not been confirmed, and deletes the Releases of a set or may exceed
- * `spec.maxPrune` or `spec.hub.maxDelete`.
+ * Checks whether deleting the entries needs a confirmation that has not been given, and returns the hold if so. It
+ * needs one if it deletes the Releases of a ReleaseSet, or may exceed `spec.maxPrune` or `spec.hub.maxDelete`.
  */
 export async function checkPruneLimit(
   ctx: LimitContext,

@@ -50,7 +50,7 @@ export interface Receiver extends Neighbor {
   release?: Release;
   /** What a user has to look at: its set, the parent that has yet to apply it, or else the Release. */
   application: Application;
-  /** The existing Release of a set that is reported as a whole. */
+  /** If the receiver stands for a whole ReleaseSet, the set's Release that already exists. */
   member?: Release | undefined;
   /** Why it has not rolled the commit out. */
   reason: PeerDelayReason;

@@ -24,7 +24,10 @@ const MAX_LISTED_RELEASES = 20;
 
 type Context = Uses<"release" | "client" | "objects">;
 
-/** Completes the decisions about the removed sets, and about the Releases that the parent has taken over from them. */
+/**
+ * Updates `changes` with the decisions about removed ReleaseSets, and about the Releases that the parent has adopted
+ * from them.
+ */
 export async function decideRemovedSets(ctx: Context, changes: ChangeSet): Promise<ChangeSet> {
   const { release, client } = ctx;
   if (!release.spec.hub) return changes;
@@ -54,7 +57,7 @@ export async function decideRemovedSets(ctx: Context, changes: ChangeSet): Promi
         changes.set(member, { action: "Delete", keepsObjects: true });
       }
     }
-    // The commit that has removed the set has no result while the set's entry remains.
+    // Keep the set's entry while its Releases remain, so that the commit that removed the set has no result until then.
     const remaining = taken.filter((one) => labeled.has(one.name)).map((one) => changes.get(one)!);
     if (!set && change?.action === "Delete" && remaining.length > 0) {
       const isHeld = remaining.every((one) => one.action === "Wait" && one.reason !== "NotReadYet");
@@ -84,7 +87,10 @@ async function decideSet(
   return { action: "Wait", reason: "Paused", message, members };
 }
 
-/** Returns what is to be confirmed about each set. Only Releases that observe are deleted without a confirmation. */
+/**
+ * Returns the removed ReleaseSets whose deletion still needs a confirmation, each with the Releases that it affects. A
+ * set needs none if all its Releases only observe.
+ */
 export function listUnconfirmedSets(
   { release, status }: Uses<"release" | "status">,
   changes: ChangeSet,

@@ -1,10 +1,17 @@
-/** Describes the stored data that may need the generated values of a Secret. @module */
+/**
+ * Finds the volumes and external databases whose data may still need a Secret's generated values, such as a password.
+ * @module
+ */
 import { getEnvironment, type Release } from "../../api/mod.ts";
 import type { SecretUses } from "../../cluster/deletion/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
 import { describeClient, listClaimUses, listGeneratedSecrets, tryGetRender } from "../../render/pipeline/mod.ts";
 
-/** @param renderRef the last Render that has the Secret's generated values */
+/**
+ * Returns what may need the Secret's generated values: PersistentVolumeClaims, and workloads that may keep their data
+ * elsewhere.
+ * @param renderRef the last Render that has the Secret's generated values
+ */
 export async function findSecretUses(
   { release, client }: { release: Release; client: KubeClient },
   { namespace, name }: { namespace?: string | undefined; name: string },
@@ -18,12 +25,14 @@ export async function findSecretUses(
     listGeneratedSecrets(release, renderRef, render).find((one) => one.namespace === namespace && one.name === name);
   const { claims, serverClaims = [] } = record ?? listClaimUses(name, selectLocal(render?.objects));
   const own = { claims: [...claims, ...serverClaims] };
-  // A Secret with a certificate can also have passwords that the chart looks up.
+  // A certificate's Secret does not count as renewable if it also has values that the chart looks up, such as
+  // passwords.
   const isRenewed = record?.origin === "Renewed" &&
     !render?.clusterValues?.some(({ secret }) => secret.split("/")[1] === name);
-  // A shared database must not keep a Secret for each pull request, nor a certificate that would be renewed anyway.
+  // Count only the Release's own claims for a pull request's environment, or a shared database would keep a Secret for
+  // every pull request. The same goes for a certificate that would be renewed anyway.
   if (getEnvironment(release) !== undefined || isRenewed) return own;
-  // An earlier commit may have removed the workload.
+  // Search the earlier Renders too, because an earlier commit may have removed the workload that used the Secret.
   let found = describeClient(name, selectLocal(render?.objects));
   for (const row of release.status?.renders?.toReversed() ?? []) {
     found ??= describeClient(name, selectLocal((await tryGetRender(client, release.metadata, row.renderRef))?.objects));

@@ -22,7 +22,10 @@ import { type ManagedEntry, toEntryKey } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import type { SetMember } from "./change_set.ts";
 
-/** Reads the Releases with the label of a set from the API server, because a shard caches only its own. */
+/**
+ * Lists the Releases that have the ReleaseSet's label. It asks the API server, because a shard caches only its own
+ * Releases.
+ */
 export async function listLabeled({ client }: Uses<"client">, namespace: string, set: string): Promise<Release[]> {
   const options = { namespace, labelSelector: `${RELEASE_SET}=${setLabel(set)}` };
   return (await unlessForbidden(client.list<Release>(RELEASES, options)))?.items ?? [];

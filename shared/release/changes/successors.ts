@@ -49,12 +49,12 @@ type Context = Omit<HandoverInputs, "rendered">;
 export interface SuccessorWait {
   /** Whether it is expected to end within moments. */
   isBrief: boolean;
-  /** Whether it ends without a user, although it can last too long for a rollout to wait. */
+  /** Whether the wait ends without action from a user. It can still be too long to block a rollout. */
   endsByItself?: boolean;
   message: string;
   /** The application that it waits for. */
   heldBy?: string;
-  /** Whether it lasts, and keeps other objects from a Release that already applies them. */
+  /** Whether the wait is long, and delays the handover of other objects to a Release that already applies them. */
   holdsHandover?: boolean;
 }
 
@@ -85,7 +85,7 @@ export async function findSuccessorWait(
     ...await listSetReceivers(ctx, parent),
     ...isFromCommit ? await listUnrendered(ctx, entries, removed) : [],
   ];
-  // An object in the active Render of a Release that stays goes to that one, whatever else may claim it later.
+  // If a Release that is not removed has an object in its active Render, it gets the object. Later claims do not count.
   const owners = peers.list(release).filter((peer) => !removed.has(keyOf(peer.release)));
   const open = entries.filter((entry) => !owners.some(({ has }) => has(entryId(entry))));
   const waits = [...findClaims(receivers, open, "uninstall").values()].flatMap((claim) =>

@@ -44,7 +44,10 @@ export async function listTakeoverChanges(
   return items.filter((_, index) => results[index]);
 }
 
-/** Whether the cluster has answered, but not with the object. */
+/**
+ * Whether the error is an answer from the cluster, such as Forbidden or a failed discovery, and not a connection
+ * failure.
+ */
 export function isRejection(error: unknown): error is StatusError | DiscoveryError {
   return error instanceof StatusError || error instanceof DiscoveryError;
 }

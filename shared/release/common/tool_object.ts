@@ -1,4 +1,8 @@
-/** Reads an object of Argo CD or Flux for a decision that cannot wait for `status.toolObject`. @module */
+/**
+ * Reads an Argo CD or Flux object, such as an Application, directly from its cluster. This is for decisions that cannot
+ * wait until `status.toolObject` is updated.
+ * @module
+ */
 import { clusterBucket, clusterKey, type ConvertedFrom, type ConvertSettings, type Release } from "../../api/mod.ts";
 import { DEPLOYER_GROUPS, parseOrigin } from "../../api/state/mod.ts";
 import { getLive } from "../../cluster/apply/mod.ts";
@@ -10,16 +14,19 @@ import { getTarget, type TargetDeps } from "./access.ts";
 import { Blocked, catchTargetErrors } from "./blocked.ts";
 
 type Context = TargetDeps & { shard?: Shard; signal: AbortSignal };
-/** `live` is unset if the object does not exist. */
+/** The result of a successful read. `live` is undefined if the object does not exist. */
 type Reading = { live: Unstructured | undefined };
 
-/** Runs `read` with the reader's access to its Cluster. Returns undefined if that fails. */
+/**
+ * Connects to the Cluster of the Release `reader`, with that Release's access, and runs `read`. Returns undefined if
+ * that fails.
+ */
 export type ToolConnector = (
   reader: Release,
   read: (target: Target, signal: AbortSignal) => Promise<Reading | undefined>,
 ) => Promise<Reading | undefined>;
 
-/** Returns the Release as if it deployed to the Cluster that runs the tool. */
+/** Returns a copy of the Release that targets the Cluster on which Argo CD or Flux runs. */
 export function toToolReader(release: Release, cluster: ConvertSettings["cluster"]): Release {
   const { hub: _, ...spec } = release.spec;
   return { ...release, spec: { ...spec, cluster } };
@@ -35,7 +42,7 @@ export async function reachToolCluster(
   return isOwn ? { clusters, targets } : await shard.reachAllClusters(signal);
 }
 
-/** Connects as a controller does. */
+/** Returns a {@link ToolConnector} that uses a controller's connections to the Clusters. */
 export function createToolConnector(ctx: Context): ToolConnector {
   return async (reader, read) => {
     const found = await catchTargetErrors(reader, async () => {
@@ -60,7 +67,10 @@ export async function readOrigin(
   return found && { settings, ...found };
 }
 
-/** Whether an object that the root converts is known to be stopped. @param key as `KIND NAMESPACE/NAME` */
+/**
+ * Whether an Argo CD or Flux object that the root converts is known to be stopped on its cluster.
+ * @param key the object, as `KIND NAMESPACE/NAME`
+ */
 export async function isStoppedOnCluster(ctx: Context, root: Release, key: string): Promise<boolean> {
   const origin = parseOrigin(key);
   const reader = toToolReader(root, root.spec.render.convert!.cluster);
@@ -68,7 +78,10 @@ export async function isStoppedOnCluster(ctx: Context, root: Release, key: strin
   return live !== undefined && !live.metadata.deletionTimestamp && readToolState(live) === "Stopped";
 }
 
-/** Whether a switch has stopped the object for this Release, which may then learn its state despite a Grant. */
+/**
+ * Whether `convoy switch` has recorded this Release on the Argo CD or Flux object that it stopped. If so, the Release
+ * may learn the object's state even if a Grant would not allow that.
+ */
 export function isRecordedFor(live: Unstructured | undefined, release: Release): boolean {
   return live !== undefined && listRecordedReleases(live).includes(keyOf(release));
 }

@@ -45,9 +45,10 @@ export async function withClusterValues<T extends RenderContent>(
 }
 
 /**
- * Returns a reader of the live values. The last Render with a key supplies a value that the cluster has lost. It omits a
- * value that the newest Render has written from its inputs, which is no rotation.
- * @param target without it, all values come from Renders
+ * Returns a function that reads the live values of a Secret. If the cluster has lost a key, its value comes from the
+ * last Render that has the key. The result omits a value that the newest Render has written from its own inputs,
+ * because that value was not rotated.
+ * @param target the cluster to read. Without it, all values come from Renders
  * @throws RenderError, from the reader, if a Secret cannot be read
  */
 export function createValueReader(client: KubeClient | undefined, release: Release, target?: Target): ValueReader {

@@ -37,7 +37,10 @@ export function listImageConsequences(changes: readonly ObjectChange[]): Consequ
   );
 }
 
-/** Two Renders do not show the Releases of a removed ReleaseSet. */
+/**
+ * Describes the deletion of an object. For a ReleaseSet, it adds that the set's Releases are deleted too, because the
+ * diff of two Renders does not show them.
+ */
 export function describeDeletion(object: PlanObject): Consequence {
   return { type: "Delete", object, ...isReleaseSet(object) && { message: "with the Releases that it selects" } };
 }

@@ -18,14 +18,14 @@ import { foldVersionLabels } from "./version_labels.ts";
 /** The fields of a Release or ReleaseSet that only determine its objects. */
 const RENDER_INPUT = /^\/spec\/(template\/spec\/)?(render\/|source\/\w+\/(version|tag|digest)$)/;
 
-/** The same for an Application, a HelmRelease or a Kustomization. */
+/** The fields of an Application, a HelmRelease or a Kustomization that only determine its objects. */
 const TOOL_INPUT =
   /^\/spec\/(sources?|values|valuesFrom|chart|chartRef|postRenderers|path|patches|images|components|postBuild)\b/;
 
 interface DiffOptions {
-  /** Lets the report fold the changes that many objects have. */
+  /** Whether to include diff sections, which let the report group a change that many objects have in common. */
   withSections?: boolean;
-  /** For a diff of another tool's objects, the file of each by `KIND NAMESPACE/NAME`. */
+  /** For a diff of Argo CD or Flux objects, the file that defines each object, by `KIND NAMESPACE/NAME`. */
   files?: ReadonlyMap<string, string>;
 }
 

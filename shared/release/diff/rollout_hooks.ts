@@ -59,12 +59,18 @@ interface RolloutTarget {
 
 type PreviewTarget = Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined };
 
-/** Returns the hooks for which a new rollout makes no difference between an install and an upgrade. */
+/**
+ * Returns which of a chart's hooks run in both installs and upgrades, as they do in Argo CD. Returns undefined if the
+ * Release has no `spec.render.argocd`.
+ */
 export function decideArgoHooks({ spec: { render: { argocd } } }: Release): RolloutKind["argoHooks"] {
   return argocd && (argocd.runAllHooks ? "All" : "ExceptJobs");
 }
 
-/** The action agrees with the chart's `.Release.IsInstall`. A rollout that has started keeps its hooks. */
+/**
+ * Returns the kind of the rollout, such as an install or an upgrade, which selects its hooks. The action agrees with
+ * the chart's `.Release.IsInstall`. A rollout that has already started keeps its `argoHooks` setting.
+ */
 export function decideRolloutKind(
   release: Release,
   status: ReleaseStatus,

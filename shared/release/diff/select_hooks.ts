@@ -37,7 +37,7 @@ export interface RenderHook extends HookSettings {
   object: Unstructured;
 }
 
-/** Whether the hook has to complete before some workloads are applied, as a migration is. */
+/** Whether the hook must complete before some workloads are applied. A database migration is an example. */
 export function holdsWorkloads({ phase, runsToCompletion }: RenderHook): boolean {
   return runsToCompletion && (phase === "PreApply" || phase === "Sync");
 }
@@ -54,7 +54,7 @@ function isConfiguration(object: Unstructured): boolean {
   return /(ConfigMap|Secret)$/.test(object.kind) && !hookSettings(object).deleteAfter.includes("Succeeded");
 }
 
-/** Whether a rollback writes the hook, because upgrades change it. */
+/** Whether a rollback has to write this configuration hook, such as a ConfigMap, because upgrades change it. */
 function isRestored(
   object: Unstructured,
   phase: HookPhase,
@@ -112,7 +112,8 @@ export function selectHooks(
           !isFiniteCustomKind(kind.group, kind.kind);
         return {
           ...settings,
-          // Recreating it would lose the keys that a Job has added, or the tokens of a ServiceAccount.
+          // Update the object in place. Recreating it would lose keys that a Job has added, or a ServiceAccount's
+          // tokens.
           ...(added.has(object) || isRepeated) && isUpdatable && { deleteBefore: false },
           ...kind,
           name: getRecordName(object),

@@ -1,4 +1,7 @@
-/** Names the hooks that Argo CD runs in every sync, and a Release without `runAllHooks` does not. @module */
+/**
+ * Warns about hooks that Argo CD runs in every sync, but that an upgrade skips unless the Release sets `runAllHooks`.
+ * @module
+ */
 import type { Release } from "../../api/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
@@ -7,7 +10,7 @@ import { selectHooks } from "./select_hooks.ts";
 
 export const SKIPPED_INSTALL_HOOKS = "Upgrades do not run the install hooks";
 
-/** Returns a warning, or none. */
+/** Returns one warning that names the hooks that upgrades skip, or an empty list if there are none. */
 export function describeSkippedInstallHooks(release: Release, objects: readonly Unstructured[]): string[] {
   if (decideArgoHooks(release) !== "ExceptJobs") return [];
   const list = (argoHooks: "All" | "ExceptJobs"): Set<string> =>

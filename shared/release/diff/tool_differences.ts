@@ -1,4 +1,4 @@
-/** Names the differences from Argo CD that affect an application only if it renders certain objects. @module */
+/** Warns where Convoy would treat an application's rendered objects differently than Argo CD does. @module */
 import type { Release } from "../../api/mod.ts";
 import { getExtendedLimit } from "../../api/state/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
@@ -22,7 +22,10 @@ export function describeToolDifferences(release: Release, objects: readonly Unst
   return [...named, ...describeHookTimeout(release, objects)];
 }
 
-/** Only a notice before the switch, because most hooks finish in time. Afterwards, a hook that times out says so itself. */
+/**
+ * Warns that hooks without a timeout of their own get a time limit after the switch from Argo CD. It warns only before
+ * the switch, because most hooks finish in time, and one that times out later reports that itself.
+ */
 function describeHookTimeout(release: Release, objects: readonly Unstructured[]): string[] {
   const { observeOnly, convertedFrom } = release.spec;
   if (!observeOnly || convertedFrom?.tool !== "ArgoCD" || !getExtendedLimit(release)) return [];

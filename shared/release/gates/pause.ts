@@ -30,7 +30,7 @@ export function checkPausedUninstall(ctx: Uses<"release" | "status" | "inventory
   const inventory = ctx.inventory();
   const hasObjects = managedEntries(inventory).some(({ group }) => !goesToHub(release, group)) ||
     recordedHooks(inventory).length > 0;
-  // Without an inventory, the objects are found by their owner label.
+  // Without an inventory, the uninstall searches by owner label, so it may still find objects.
   const mayHaveMore = activeRender(status) && !isHubOnly(release) && (!inventory || getDisposableNamespace(release));
   return hasObjects || mayHaveMore ? holdUninstall(release) : undefined;
 }

@@ -109,7 +109,9 @@ export async function readSurroundings(
   return { ...hub, peers: new StoredPeers(deps) };
 }
 
-/** Returns surroundings without other Releases, for a rollout that waits for none. */
+/**
+ * Returns a view of the hub that has only this Release and its Cluster, for a rollout that waits for no other Release.
+ */
 export function isolateRelease(client: KubeClient, release: Release, cluster: Cluster | undefined): Surroundings {
   const { hub, deps } = indexHub(client, {
     releases: toSnapshot(RELEASES, [release]),

@@ -35,7 +35,7 @@ export interface ObjectPreview {
   effect?: "Delete" | "Keep" | "HandOver" | "Recreate";
   /** The fields that cause the recreation, if the cluster names them. */
   immutable?: string[] | undefined;
-  /** Whether it is a Release that is deleted, and whose own objects stay on their cluster. */
+  /** Whether the object is a Release that is deleted while its own objects stay on their cluster. */
   keepsObjects?: boolean | undefined;
   /** Why the object is not deleted. */
   reason?: string;
@@ -46,7 +46,7 @@ export interface ObjectPreview {
   cause?: StatusError | "NotGranted" | "Conflict" | "Unserved" | "Irreversible" | "PodSecurity" | "Quota";
   /** Why the apply is not an ordinary update. */
   note?: string | undefined;
-  /** The fields that an update leaves, because the cluster cannot change them back. */
+  /** The fields that the update leaves unchanged, because the cluster cannot change them back. */
   kept?: string[];
   /** What the server has said about a request that it accepts. It is not redacted. */
   warnings?: string[] | undefined;

@@ -149,7 +149,8 @@ export function toObjectPreviews(
   return mapLimit([...changes], ([entry, change]) =>
     orUnknown(entryKey(entry), async () => {
       if (change.action === "Unknown") return { error: change.message };
-      // Only the controller can search the files of other Releases, so only its hold shows that the object stays.
+      // A preview cannot search the files of other Releases for the object. Report it as kept only if the controller,
+      // which can, already holds its deletion.
       if (entry.stale && change.action === "Wait" && change.isDoubt && ctx.release.status?.heldBy) {
         return { effect: "Keep", reason: `it was removed earlier, and ${change.message}`, note: change.message };
       }
@@ -161,7 +162,8 @@ export function toObjectPreviews(
           note: `will not be deleted: ${reason}`,
         };
       }
-      // The parent has no manifest of such a Release, and does not own it until the removal is confirmed.
+      // This Release belongs to a removed ReleaseSet. The parent has no manifest for it, and owns it only once the
+      // removal is confirmed.
       if (entry.removedSet) {
         const effect = entry.keepsObjects ? "its objects stay" : "uninstalled";
         const note = `is deleted with ReleaseSet ${entry.removedSet}, and ${effect}`;

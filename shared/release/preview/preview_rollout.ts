@@ -69,7 +69,10 @@ export async function previewRollout(input: PreviewInput, isInventoryOnly: boole
   return { ...toSides(isInventoryOnly ? results.map((one) => withoutSuffixChange(input, one)) : results), warning };
 }
 
-/** Like `InSync`, the comparison of an observing Release does not count the suffix that Flux appends to a chart's version. */
+/**
+ * Reports an observed object as unchanged if it differs only in the suffix that Flux appends to a chart's version. The
+ * `InSync` condition ignores that suffix too.
+ */
 function withoutSuffixChange<T extends Omit<ObjectPreview, "key">>({ release }: PreviewInput, preview: T): T {
   const { live, desired, effect, cause } = preview;
   const same = live && desired && !effect && !cause && compareWithoutSuffix(release, live);
@@ -235,7 +238,7 @@ async function previewItems(
     }));
 }
 
-/** The objects of one preview share the Renders that they load. */
+/** One change finder for each preview, so that the preview's objects share the Renders that it loads. */
 const changeFinders = new WeakMap<ObjectsInput, ReturnType<typeof createChangeFinder>>();
 
 /** Returns undefined if the cluster does not serve the kind. @param isNew whether the manifest has changed */
@@ -273,7 +276,10 @@ async function dryRunItem(
   return { ...describeOutcome(input, desired, outcome, isNew), warnings };
 }
 
-/** A plan is final, so it does not trust a miss in the cached discovery. */
+/**
+ * Returns the API resource for the item. For a plan, a miss in the cached discovery is confirmed with the server,
+ * because a plan is not computed again.
+ */
 async function findResource({ target, plan }: ObjectsInput, item: ApplyItem): Promise<Resource | undefined> {
   const { group, kind, version } = item;
   if (!plan) return await target.resourceFor({ group, kind, version });

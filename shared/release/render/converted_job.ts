@@ -25,16 +25,24 @@ export interface ConvertTools {
   clock: Clock;
   /** Loads a stored Render of the root. */
   load(renderRef: string): Promise<RenderContent | undefined>;
-  /** Whether a switch has stopped this object of the tool on its cluster. The key is `KIND NAMESPACE/NAME`. */
+  /**
+   * Whether `convoy switch` has stopped this Argo CD or Flux object on its cluster. The key is `KIND NAMESPACE/NAME`.
+   */
   isStopped?: ((key: string) => Promise<boolean>) | undefined;
-  /** Replaces the comparison with the real values of the entry point, which a commit that is not merged must not see. */
+  /**
+   * The result to use instead of checking the conversion against the entry point's real values. A commit that is not
+   * merged must not see those values.
+   */
   check?: EntryCheck | undefined;
-  /** The conversion of these files, if it is known. */
+  /** The result of converting these files, if the caller already has it. */
   converted?: ConvertedRepository | undefined;
   onConverted?(converted: ConvertedRepository): void;
 }
 
-/** Returns the Release whose references are read. Those of a root include the Secret with the values of its entry point. */
+/**
+ * Returns the Release to use for loading ConfigMaps and Secrets. For a following root, that is a copy which also refers
+ * to the Secret with its entry point's values.
+ */
 export function withEntryValues(release: Release): Release {
   const { spec, spec: { render } } = release;
   const variablesFrom = listEntryValuesSecrets(release).map((name) => ({ kind: "Secret", name, optional: true }));
@@ -72,7 +80,8 @@ export async function prepareConvertedJob(
   const converted = tools.converted ?? await convertChecked({ ...root, check: tools.check }, files, tools, values);
   tools.onConverted?.(converted);
   const { notes, outlines } = converted;
-  // The Helm values and patches of a switched application stay as they run.
+  // For an application that was switched to Convoy, keep the Helm values and patches in the form in which they are
+  // deployed.
   const switched = last?.objects.filter((one) => one.kind === "Release" && !getField(one, "spec", "observeOnly")) ?? [];
   const objects = keepFolds(converted.objects as unknown as Unstructured[], switched);
   const manifests = objects.map((object) => ({

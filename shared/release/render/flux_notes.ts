@@ -11,7 +11,9 @@ export function describeNestedObjects({ spec }: Release, objects: readonly Unstr
   if (spec.convertedFrom?.tool !== "Flux") return [];
   const names = objects.filter(({ apiVersion }) => /^(helm|kustomize)\.toolkit\.fluxcd\.io\//.test(apiVersion))
     .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
-  return names.length > 0 ? [`What ${formatNames(names, 3)} deploys is not observed: it needs its own root`] : [];
+  return names.length > 0
+    ? [`What ${formatNames(names, 3)} deploys is not observed: it needs its own root Release`]
+    : [];
 }
 
 /** Implements `helm.expectsNewVersion`. It compares the chart's files with those that its version had first. */

@@ -110,7 +110,10 @@ export class RenderInputLoader {
   }
 }
 
-/** Says how to supply a missing Secret that a following root expects as a copy of the other tool's. */
+/**
+ * Returns advice to append to the error if the missing Secret is one that `convoy bootstrap` copies from Argo CD or
+ * Flux. Otherwise returns an empty string.
+ */
 function describeCopy({ metadata, spec }: Release, error: Error): string {
   const copies = metadata.annotations?.[SECRETS_FROM] ?? "";
   if (!spec.convertedFrom || !(error instanceof MissingValuesError) || !copies.includes(`"${error.objectName}"`)) {

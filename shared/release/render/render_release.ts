@@ -50,7 +50,10 @@ import { requireGrant } from "../../cluster/target/mod.ts";
 import { getSourceObject } from "../../hub/source_use/mod.ts";
 
 const EMPTY_RENDER_HINT = "the path in spec.source, or set spec.allowEmpty: true if this is intended";
-/** The spec of a converted Release is generated, so its users must edit the tool's object. */
+/**
+ * What to correct after an empty render, by the kind that the Release was converted from. The Release's spec is
+ * generated, so users must edit the Argo CD or Flux object instead.
+ */
 const TOOL_HINTS: Record<string, string> = {
   Application: "the Application's source, or set its spec.syncPolicy.automated.allowEmpty: true if this is intended",
   ApplicationSet: "the source in the ApplicationSet's spec.template",
@@ -114,7 +117,8 @@ export async function prepareJob(...input: Parameters<typeof readJob>): Promise<
   const [artifacts, release, source] = input;
   const job = await readJob(...input).catch((error) => Promise.reject(withSubmoduleHint(error, source)));
   const notes = describeSubmodules(selectUsed(job, source.submodules?.skipped), source.submodules?.fix);
-  // A GitRepository deploys nothing of a skipped submodule, but in a clone its files are only unknown.
+  // With a GitRepository, a skipped submodule simply deploys nothing. In a local clone its files are merely missing, so
+  // the render would be wrong and must fail.
   if (notes[0] && artifacts.submoduleFix && !release.spec.render.convert) {
     throw new ArtifactError("FetchFailed", `${notes[0].file}: ${notes[0].message}`);
   }
@@ -147,7 +151,10 @@ async function readJob(
   return await withChartVersionNote(job, release, tools.load);
 }
 
-/** The charts of a converted Application keep their generated values. With the type Kustomize, its spec cannot say so. */
+/**
+ * Returns the Release's render settings. For a kustomization that was converted from Argo CD, it adds Helm settings so
+ * that its charts keep their generated values. A spec of type Kustomize cannot express that.
+ */
 function getRenderSettings({ spec: { render, convertedFrom } }: Release): Release["spec"]["render"] {
   const isInflating = convertedFrom?.tool === "ArgoCD" && render.type === "Kustomize";
   return isInflating ? { ...render, helm: { includeCRDs: true, keepGenerated: true } } : render;
@@ -183,7 +190,7 @@ function hasLiveObjects({ healthSummary }: Release["status"] = {}): boolean {
 
 /**
  * Returns `Blocked` with EmptyRender if there is nothing to apply, unless the Release allows that.
- * @param hadObjects whether the application is not empty without this render. By default, its cluster decides
+ * @param hadObjects whether the application had objects before this render. The default is whether it has live objects
  */
 export function checkEmptyRender(
   { spec, status }: Release,

@@ -60,7 +60,7 @@ export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
   digest?: string;
   /** Whether this is the active Render, used because a newer one is blocked. */
   isFallback?: boolean;
-  /** Whether it was selected by its name, so that the chart has not read the cluster for it again. */
+  /** Whether the Render was loaded by name instead of rendered, so that its chart has not read the cluster again. */
   isLoaded?: boolean;
   /** Removes Secret data from messages that the target cluster returns. */
   mask: Redact;
@@ -232,7 +232,8 @@ export class Renderer {
       if (isValid) {
         if (outcome instanceof Blocked) return outcome;
         const content = await this.loadContent(release, outcome.renderRef);
-        // The charts of a kustomization have no digests, but their passwords can be rotated too.
+        // Render again for a sync if values came from the cluster. The charts in a kustomization have no digests, but
+        // their passwords can be rotated too.
         const isStale = isReapplied && isActive(outcome, release, state) && content?.clusterValues?.length;
         if (content && !isStale) return await this.#toRendered(release, source, inputs, { ...content, ...outcome });
       }
@@ -258,7 +259,8 @@ export class Renderer {
       }
     };
     try {
-      // For a sync request, the loader has bypassed its cache only if it already knew that the chart uses them.
+      // A sync request needs fresh capabilities. The loader has refreshed them only if it already knew that the chart
+      // uses them, so refresh them here otherwise.
       const capabilities = () =>
         this.loader.capabilities(release, target, isSynced && !this.loader.usesCapabilities(release));
       const engines = meter.engines(this.#engines);

@@ -79,9 +79,9 @@ export interface Submodules {
   skipped: string[];
   /** The value of `status.source.submoduleCommits`. */
   commits: Record<string, string>;
-  /** The skipped ones that the applied revision lacked, or had at another commit. */
+  /** The skipped submodules that the applied revision lacked, or had at another commit. */
   changed: string[];
-  /** How to get the skipped ones. */
+  /** Advice for the user on how to fetch the skipped submodules. */
   fix: string;
 }
 

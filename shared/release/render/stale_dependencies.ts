@@ -10,9 +10,12 @@ import {
 } from "../../render/pipeline/mod.ts";
 import type { Source } from "./source.ts";
 
-/** @throws RenderError if the Release would deploy a mismatch for the first time */
+/**
+ * Checks the committed chart dependencies whose version does not match the one that the chart declares.
+ * @throws RenderError if the Release would deploy a mismatch for the first time
+ */
 export function checkStaleDependencies(job: RenderJob, release: Release, source: Source): void {
-  // The warnings name the mismatches of the applied revision even if its artifact is lost.
+  // `status.warnings` shows which mismatches are already applied, even if the applied revision's artifact is lost.
   const { warnings = [] } = release.status ?? {};
   const added = job.staleDependencies?.filter((stale) =>
     !stale.isApplied && !warnings.includes(describeProblem(stale))
@@ -21,7 +24,10 @@ export function checkStaleDependencies(job: RenderJob, release: Release, source:
   throw new RenderError(added);
 }
 
-/** A cluster that joins a ReleaseSet gets what the others run. The environment of a pull request has other files. */
+/**
+ * Whether this is a new Release of a ReleaseSet, which may deploy what the set's other clusters already run. The
+ * environment of a pull request does not count, because it has other files.
+ */
 function isJoining(release: Release): boolean {
   return RELEASE_SET in (release.metadata.labels ?? {}) && !release.status?.source && !getEnvironment(release);
 }
@@ -35,12 +41,18 @@ export async function listAppliedFiles(
   return await listArtifact(artifacts, { digest, revision: "", lastUpdateTime: "" });
 }
 
-/** The user may be unable to correct a published chart, and a converted application keeps its tool's behavior. */
+/**
+ * Whether a mismatch is only a warning for this Release. For example, the user may be unable to correct a published
+ * chart, and a converted application keeps the behavior of Argo CD or Flux.
+ */
 function isTolerated({ spec: { source, convertedFrom, render } }: Release): boolean {
   return Boolean(!source.git || convertedFrom || render.argocd || render.helm?.expectsNewVersion);
 }
 
-/** A ReleaseSet rolls back by rendering an earlier revision again. */
+/**
+ * Whether the Release has rendered this revision or chart before. That must not fail, because a ReleaseSet rolls back
+ * by rendering an earlier revision again.
+ */
 function wasRendered(job: RenderJob, { status }: Release, { artifact }: Source): boolean {
   return (status?.renders ?? []).some(({ revision, inputs }) =>
     revision === artifact.revision || (job.type === "Helm" && inputs && job.sourceDigest.startsWith(inputs.source))

@@ -121,8 +121,8 @@ export function withSubmoduleHint<T>(error: T, { submodules }: Source): T {
 }
 
 /**
- * The files of a skipped submodule are unknown, so any removed object may have moved into one that is new or has
- * another commit.
+ * Refuses a render that removes objects while a skipped submodule is new or at another commit. The submodule's files
+ * are unknown, so the objects may have moved into it.
  * @throws RenderError if a deployed object would be pruned in the revision that adds or changes a submodule
  */
 export async function checkChangedSubmodules(

@@ -8,7 +8,10 @@ import { isCreatedFrom } from "./hook_content.ts";
 import type { LastDeployment, TakeoverContext } from "./last_deployment.ts";
 import { findHook, getGeneratedPrefix, hasSucceeded } from "./live_hooks.ts";
 
-/** Returns the name under which Argo CD tracks the object. Outside its own namespace, that is `NAMESPACE_NAME`. */
+/**
+ * Returns the name of the Application that tracks the object. For an Application outside Argo CD's own namespace, the
+ * name has the form `NAMESPACE_NAME`.
+ */
 export function findInstanceName({ metadata }: Unstructured): string | undefined {
   const { annotations = {}, labels = {}, managedFields = [] } = metadata;
   const isApplied = managedFields.some(({ manager }) => manager?.startsWith("argocd-"));
@@ -16,7 +19,10 @@ export function findInstanceName({ metadata }: Unstructured): string | undefined
     (isApplied ? labels["app.kubernetes.io/instance"] : undefined);
 }
 
-/** Searches the target cluster. The Release's author learns only whether hooks run. */
+/**
+ * Returns the Application with this instance name on the target cluster, if there is exactly one. The search is not
+ * confined to the Release's access, but the Release's author learns only whether hooks run.
+ */
 export async function findApplication(
   { target, signal }: TakeoverContext,
   instance: string,
@@ -29,9 +35,9 @@ export async function findApplication(
 }
 
 /**
- * Argo CD runs no hook of a synced Application until a commit changes an object. A hook therefore counts as run, unless the
- * status or its object shows otherwise.
- * @returns the cause if all hooks are left to run
+ * Reads an Application's last deployment from its status. A hook counts as already run unless the status or the hook's
+ * live object shows otherwise, because Argo CD itself would not run it until a commit changes an object.
+ * @returns the deployment, or the reason why all hooks still have to run
  */
 export function readArgoDeployment(ctx: TakeoverContext, application: Unstructured): LastDeployment | string {
   const title = `Application ${application.metadata.name}`;
@@ -54,7 +60,8 @@ export function readArgoDeployment(ctx: TakeoverContext, application: Unstructur
     };
   }
   const results = getItems(state, "syncResult", "resources");
-  // A parent's sync can write an old copy of the status over that of a sync that has ended. Each hook then shows its own result.
+  // A parent's sync can overwrite the status of a finished sync with an old copy. In that case, check each hook's own
+  // result.
   const isStale = state.phase === "Running" && state.finishedAt !== undefined;
   const hasFailed = [state.phase, ...isStale ? results.map(({ hookPhase }) => hookPhase) : []]
     .some((phase) => phase === "Failed" || phase === "Error");
@@ -82,7 +89,10 @@ export function readArgoDeployment(ctx: TakeoverContext, application: Unstructur
   };
 }
 
-/** A dry run and a sync of selected objects, such as a self-heal, run no hooks. They still replace the record of the last sync. */
+/**
+ * Whether the operation is a full sync. A dry run or a sync of selected objects, such as a self-heal, runs no hooks,
+ * but still replaces the record of the last sync.
+ */
 function isFullSync(operation: unknown): boolean {
   return !getField(operation, "sync", "dryRun") && getItems(operation, "sync", "resources").length === 0;
 }
@@ -91,7 +101,7 @@ function isRunOf({ release }: TakeoverContext, result: Record<string, unknown>, 
   const namespace = resolveObjectNamespace(hook.object, release, { namespaced: true });
   const name = `${result.name}`;
   const prefix = getGeneratedPrefix(hook);
-  // Argo CD ends a `generateName` with the revision, the phase and the time.
+  // Argo CD appends the revision, the phase and the time to a `generateName`.
   const isGenerated = prefix !== undefined && name.startsWith(prefix) && /sync-\d+$/.test(name);
   return Boolean(result.hookType) && result.kind === hook.kind && (result.namespace || namespace) === namespace &&
     (name === hook.object.metadata.name || isGenerated);

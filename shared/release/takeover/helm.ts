@@ -7,7 +7,7 @@ import { isSameHook } from "./hook_content.ts";
 import type { LastDeployment, TakeoverContext } from "./last_deployment.ts";
 
 /**
- * Returns undefined unless the newest revision is deployed.
+ * Reads the last deployment from Helm's newest release record. Returns undefined unless that revision is deployed.
  * @param live an object of the application
  * @param storage the namespace of the record, if it is not that of the Helm release
  */
@@ -34,10 +34,11 @@ export async function readHelmDeployment(
     result: getString(hook, "last_run", "phase"),
     isDue: [hook.events].flat().some((event) => event === `pre-${action}` || event === `post-${action}`),
   }));
-  // `helm upgrade --no-hooks` succeeds without them.
+  // Check the hooks' results too, because `helm upgrade --no-hooks` succeeds without running them.
   if (hooks.some(({ result, isDue }) => result !== "Succeeded" && (isDue || result === "Failed"))) return undefined;
   const locate = (object: Unstructured): string => resolveObjectNamespace(object, release, { namespaced: true });
-  // Charts put `.Release.Revision` into the name of a Job, and the takeover has the next revision.
+  // Some charts put `.Release.Revision` into a Job's name. The takeover renders the next revision, so accept that
+  // number.
   const isSameName = (recorded: string, rendered: string): boolean =>
     [...recorded.matchAll(/\d+/g)].some(({ 0: digits, index }) =>
       digits === `${version}` &&

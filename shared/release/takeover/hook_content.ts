@@ -48,7 +48,7 @@ export async function isCreatedFrom(
   return estimate !== undefined && diffPaths(estimate.live, estimate.result, { ignore: IGNORED }).length === 0;
 }
 
-/** Argo CD adds this finalizer to each hook that it applies. */
+/** Returns the object without the finalizer that Argo CD adds to each hook that it applies. */
 function withoutHookFinalizer(object: Unstructured): Unstructured {
   const finalizers = asStrings(object.metadata.finalizers).filter((one) => one !== "argocd.argoproj.io/hook-finalizer");
   return { ...object, metadata: { ...object.metadata, finalizers } };

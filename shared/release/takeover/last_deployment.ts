@@ -1,4 +1,4 @@
-/** The result of the search for another tool's last deployment. @module */
+/** The types that describe how an application was last deployed before a Release took it over. @module */
 import type { Unstructured } from "../../kube/client/mod.ts";
 import type { Uses } from "../context.ts";
 import type { RenderHook } from "../diff/mod.ts";
@@ -8,10 +8,16 @@ export type TakeoverContext = Uses<"release" | "target" | "signal"> & {
   readOrigin?: (() => Promise<{ live: Unstructured | undefined } | undefined>) | undefined;
 };
 
-/** The last deployment of an application by Helm, Argo CD or Flux, which has succeeded, or by a Release that is lost. */
+/**
+ * The last deployment of an application: either a successful one by Helm, Argo CD or Flux, or one by a Release that the
+ * hub no longer has.
+ */
 export interface LastDeployment {
-  /** When it ran, in ms, or NaN if that is unknown. */
+  /** When the deployment ran, in ms since the epoch, or NaN if that is unknown. */
   time: number;
-  /** Whether this hook is not left to run. One that has failed, has changed or was not run when it was due is. */
+  /**
+   * Whether the takeover can skip this hook. It cannot if the hook has failed, has changed, or did not run when it was
+   * due.
+   */
   covers(hook: RenderHook): boolean | Promise<boolean>;
 }

@@ -1,4 +1,8 @@
-/** Reads the last deployment from the hook objects on the cluster, where no record of a tool lists their results. @module */
+/**
+ * Infers the last deployment from the hook objects on the cluster, for cases in which no tool has recorded the hooks'
+ * results.
+ * @module
+ */
 import { OWNER_LABEL } from "../../api/mod.ts";
 import { getField, getItems, getString } from "../../base/json_fields/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
@@ -10,7 +14,10 @@ import type { RenderHook } from "../diff/mod.ts";
 import { isCreatedFrom } from "./hook_content.ts";
 import type { LastDeployment, TakeoverContext } from "./last_deployment.ts";
 
-/** A Kustomization has no hooks. It applies their objects like any other, so those show their own results. */
+/**
+ * Reads the last deployment of a Flux Kustomization, or returns undefined if it is not ready. A Kustomization applies
+ * hooks as ordinary objects, so each hook's result is read from its live object.
+ */
 export function readKustomizationDeployment(
   ctx: TakeoverContext,
   kustomization: Unstructured,
@@ -28,7 +35,8 @@ export function readKustomizationDeployment(
 }
 
 /**
- * Covers an Argo CD that runs on another cluster.
+ * Infers Argo CD's last deployment from the live objects. This is for an Application that cannot be read, such as one
+ * on another cluster.
  * @param live an object of the application
  */
 export function inferArgoDeployment(ctx: TakeoverContext, live: Unstructured): LastDeployment {
@@ -39,27 +47,32 @@ export function inferArgoDeployment(ctx: TakeoverContext, live: Unstructured): L
     async covers(hook) {
       const found = await findHook(ctx, hook);
       if (!found) return hook.phase !== "Test" && leavesNoObject(hook);
-      // A PostSync hook from an earlier sync stays on the cluster if the last one has failed before it.
+      // Require a recent PostSync hook, because one from an earlier sync remains if the last sync failed before that
+      // phase.
       return await hasSucceeded(ctx, found, hook) &&
         (hook.phase !== "PostApply" || Date.parse(found.live.metadata.creationTimestamp ?? "") >= time);
     },
   };
 }
 
-/** Whether a run that succeeds can leave no object under the hook's name. */
+/** Whether the hook's object may be missing after a successful run, because it is deleted or has a generated name. */
 function leavesNoObject(hook: RenderHook): boolean {
   return hook.deleteAfter.includes("Succeeded") || getGeneratedPrefix(hook) !== undefined ||
     getField(hook.object, "spec", "ttlSecondsAfterFinished") !== undefined;
 }
 
-/** Returns the `generateName` of a hook, which Convoy ends with a hash. */
+/**
+ * Returns the hook's name without the hash that Convoy appends to a `generateName`, or undefined if it has no such
+ * hash.
+ */
 export function getGeneratedPrefix({ object }: RenderHook): string | undefined {
   return /^(.+)[0-9a-f]{8}$/.exec(object.metadata.name)?.[1];
 }
 
 /**
- * The records of a lost Release are gone, so only the hook objects that it left can show a failure or a change. Returns
- * undefined if a hook of its last run has not succeeded.
+ * Infers the last deployment of a Release that the hub no longer has. Its records are gone, so only the hook objects
+ * that it left on the cluster can show a failure or a change. Returns undefined if a hook of its last run has not
+ * succeeded.
  * @param live an object of the application
  */
 export async function inferLostDeployment(
@@ -70,7 +83,7 @@ export async function inferLostDeployment(
   const { target, release, signal } = ctx;
   const labelSelector = `${OWNER_LABEL}=${live.metadata.labels?.[OWNER_LABEL] ?? ""}`;
   const runs: Unstructured[] = [];
-  // A hook can have another name in each run.
+  // List the hook objects by owner label, because a hook can have a different name in each run.
   for (const { group, kind, version, object } of hooks.filter(({ runsToCompletion }) => runsToCompletion)) {
     const resource = await target.resourceFor({ group, kind, version });
     if (!resource) return undefined;
@@ -93,7 +106,10 @@ export async function inferLostDeployment(
   };
 }
 
-/** Convoy withholds the TTL of a hook's Job. */
+/**
+ * Returns the manifest without `ttlSecondsAfterFinished` if the live object has none, because Convoy omits that field
+ * when it creates a hook's Job.
+ */
 function withLiveTtl(manifest: Unstructured, live: Unstructured): Unstructured {
   if (getField(live, "spec", "ttlSecondsAfterFinished") !== undefined || !manifest.spec) return manifest;
   const { ttlSecondsAfterFinished: _, ...spec } = Object(manifest.spec);

@@ -1,4 +1,8 @@
-/** Decides which hooks a takeover skips, because the tool or the lost Release that deployed the application has already run them. @module */
+/**
+ * Decides which hooks a Release skips when it takes over a deployed application. It skips those that the previous tool,
+ * or a Release that the hub no longer has, has already run.
+ * @module
+ */
 import { activeRender, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import { DEPLOYER_GROUPS } from "../../api/state/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
@@ -20,17 +24,17 @@ import { findApplication, findInstanceName, readArgoDeployment } from "./argocd.
 import { readHelmDeployment } from "./helm.ts";
 import type { LastDeployment, TakeoverContext } from "./last_deployment.ts";
 
-/** Follows the words "because" and "unless". */
+/** The condition under which a takeover skips hooks. Messages put it after "because" or "unless". */
 export const PROVEN_HOOKS = "the takeover changes no object, and the other tool has left no hook to run";
 
 const LOST_HOOKS =
   "an earlier Release of this name has deployed the same objects, and the cluster shows no hook that failed or changed";
 
-/** The phases whose hooks do not run. `reason` follows the word "because". */
+/** The phases whose hooks a takeover skips. Messages put `reason` after the word "because". */
 interface ProvenPhases {
   phases: HookPhase[];
   reason: string;
-  /** Why the other hooks run. It also follows "because". */
+  /** Why the other hooks run. Messages put it after "because" too. */
   cause?: string | undefined;
 }
 
@@ -39,7 +43,7 @@ function runAll(cause?: string): ProvenPhases {
 }
 
 interface Takeover {
-  /** With overrides, and including hooks. */
+  /** All objects of the Render, including hooks, with the overrides applied. */
   objects: readonly Unstructured[];
   /** The hooks that the rollout would otherwise run. */
   hooks: readonly RenderHook[];
@@ -52,8 +56,9 @@ export function maySkipHooks({ status }: Pick<Release, "status">, hooks: readonl
 }
 
 /**
- * Hooks depend on each other, so one without evidence lets all run. Only a
- * chart's tests can run alone. Whatever cannot be read is no evidence.
+ * Returns the phases whose hooks the takeover skips, because there is evidence that they have already run. Hooks depend
+ * on each other, so all of them run if one lacks evidence. Only a chart's tests can run alone. Anything that cannot be
+ * read counts as no evidence.
  * @throws TargetError, TransportError if the target cannot be reached
  */
 export async function findProvenPhases(ctx: TakeoverContext, takeover: Takeover): Promise<ProvenPhases> {
@@ -96,10 +101,10 @@ async function checkTakeover(ctx: TakeoverContext, { objects, hooks }: Takeover)
   const { release, target } = ctx;
   const items = await resolveItems(selectManagedObjects(objects), release, target, objects.filter(isPrerequisite), []);
   if (items instanceof Blocked) return runAll("its objects cannot be compared with the cluster");
-  // Shared objects may have the labels of another application.
+  // Do not identify the tool from a shared object, such as a Namespace, which may have another application's labels.
   const own = items.filter((item) => !findSkipMarker(item.object) && !hasTtl(item) && !isContainerKind(item.object));
   const probe = own.find(({ group }) => group === "apps") ?? own[0];
-  // A converted Release knows its tool, so one that has only hooks needs no object to name it.
+  // A converted Release already knows its tool, so it needs no live object if its Render has only hooks.
   const fallback = items.length === 0 && release.spec.convertedFrom ? hooks[0]?.object : undefined;
   const { live = fallback } = probe && await findLive(ctx, probe, probe.version) || {};
   if (!live) return runAll("no object on the cluster shows an earlier deployment");
@@ -107,7 +112,7 @@ async function checkTakeover(ctx: TakeoverContext, { objects, hooks }: Takeover)
   const deployment = await (isLost ? inferLostDeployment(ctx, live, hooks) : findLastDeployment(ctx, live)) ??
     "no record shows that the last deployment has succeeded";
   if (typeof deployment === "string") return runAll(deployment);
-  // A tool's record outlives a takeover, and says nothing about what Convoy has deployed since.
+  // A tool's record remains after a takeover. Trust it only if it is newer than Convoy's last apply of the object.
   const applied = !isLost && live.metadata.managedFields?.find(isOwnEntry);
   if (applied && !(deployment.time > Date.parse(applied.time ?? ""))) {
     return runAll("the other tool has not deployed the application since Convoy did");
@@ -128,7 +133,8 @@ async function checkTakeover(ctx: TakeoverContext, { objects, hooks }: Takeover)
 }
 
 /**
- * Returns a text if it is known why all hooks are left to run.
+ * Finds the tool that deployed the application, and returns its last deployment. If all hooks still have to run, it
+ * returns the reason as a string, or undefined if the reason is unknown.
  * @param live an object of the application, whose metadata names its tool
  */
 async function findLastDeployment(
@@ -142,7 +148,7 @@ async function findLastDeployment(
       : await findFluxObject(ctx, live, "Kustomization"));
   if (deployer?.kind === "Application") return readArgoDeployment(ctx, deployer);
   if (deployer?.kind === "Kustomization") return readKustomizationDeployment(ctx, deployer);
-  // Helm's record is outdated if Argo CD has taken the application from it.
+  // Prefer Argo CD to Helm's record, which is outdated if Argo CD has taken the application over from Helm.
   if (instance && !deployer) return inferArgoDeployment(ctx, live);
   const storage = getString(deployer, "status", "storageNamespace") ||
     live.metadata.labels?.["helm.toolkit.fluxcd.io/namespace"];

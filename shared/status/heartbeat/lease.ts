@@ -5,7 +5,10 @@ import type { Lease } from "../../kube/controller/mod.ts";
 
 export const LOOPS = ["drift", "health"] as const;
 export type LoopName = typeof LOOPS[number];
-/** The heartbeat of the Release controller stands for the whole controller manager. Only the API server follows it. */
+/**
+ * The names of all heartbeats. `release` is sent by the Release controller, and stands for the whole controller
+ * manager. Only the API server monitors that one.
+ */
 export const HEARTBEATS = [...LOOPS, "release"] as const;
 export type HeartbeatName = typeof HEARTBEATS[number];
 /** The Release condition that each loop writes. */

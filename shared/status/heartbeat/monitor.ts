@@ -57,7 +57,7 @@ interface BucketState {
   recoveredAt?: number;
 }
 
-/** The Leases of an unsharded observer, and of shards. */
+/** Which Leases a heartbeat comes from: those of an unsharded observer, or those of shards. */
 type Source = "unsharded" | "shards";
 
 interface LoopState {
@@ -80,7 +80,8 @@ export class HeartbeatMonitor {
 
   constructor(private readonly options: HeartbeatMonitorOptions) {
     this.#startedAt = options.clock.monotonic();
-    // No gate relies on the release loop's heartbeat, so a reader that starts waits for one before it reports an outage.
+    // A new monitor gives the release loop time to send a heartbeat before it reports an outage. That is safe, because
+    // no gate relies on this heartbeat.
     const release = createLoopState({ sentAfter: this.#startedAt, term: "", overdue: new Set() });
     this.#loops = { drift: createLoopState(), health: createLoopState(), release };
   }

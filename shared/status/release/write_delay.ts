@@ -24,7 +24,10 @@ export const WRITE_DELAYS_MS = {
   deletion: 10_000,
   /** The reset of entries that await pruning. Most are pruned, or reset together with other results, within this time. */
   unmonitoredEntries: 30_000,
-  /** The first `Healthy` and `InSync` while the first rollout has no objects. It starts once `Applied` exists. */
+  /**
+   * The first `Healthy` and `InSync` results, while the first rollout has no objects yet. The delay starts once the
+   * `Applied` condition exists.
+   */
   firstRollout: 60_000,
 } as const;
 

@@ -1,4 +1,4 @@
-/** Tells a write that keeps failing from one that a retry repairs. @module */
+/** Detects writes that the hub keeps rejecting, as opposed to failures that a retry fixes. @module */
 import { shortenMessage } from "../../base/format/mod.ts";
 import { describeRejectedWrite } from "../../kube/client/mod.ts";
 
@@ -11,7 +11,8 @@ export class WriteFailures {
   readonly #streaks = new Map<string, { since: number; attempts: number }>();
 
   /**
-   * Returns the message for a condition once the hub has rejected writes for a while.
+   * Counts a failed reconcile if its error is a rejected write. Returns a message for a condition once the hub has
+   * rejected the Release's writes for a while.
    * @param now the monotonic time
    */
   record(key: string, error: unknown, now: number): string | undefined {

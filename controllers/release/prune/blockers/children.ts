@@ -24,7 +24,8 @@ export async function findBlockingChildren(
       !isContainerKind({ apiVersion: apiVersionOf({ group, version }), kind })
     );
     const ids = new Set(exclusive.map(entryId));
-    // Every claim counts. After two renames in a row, the first one is of a child that is removed too.
+    // Check every Release that claims the objects. After two renames in a row, the first is a child that is also
+    // removed.
     for (const { release: receiver, has } of await listReceivers(child.peers, child.release, exclusive)) {
       if (!ids.values().some(has)) continue;
       const taken = keyOf(receiver) === keyOf(ctx.release) && awaited.find(({ id }) => ids.has(id) && has(id));

@@ -162,7 +162,8 @@ async function removeBlockers(
     desired: items,
   };
   const changes = await decidePrune(ctx, stale);
-  // The rest of a child's objects may wait for a later wave, so it gives the others away before it is deleted.
+  // Some objects of a removed child may have to wait for a later wave. Postpone the child's deletion, so that it hands
+  // over its other objects meanwhile.
   const giving = [...new Set([...blocked.values()].flat())].flatMap((entry) => {
     const change = changes.get(entry);
     const child = change?.action === "Wait" && change.givingChild;
@@ -176,7 +177,8 @@ async function removeBlockers(
     const outcome = (await previewRemoval(ctx, [entry], options)).get(entry);
     if (outcome?.kind === "deletable") await postponeDeletion(ctx.target.client, child);
   }
-  // A set that uses up a quota must not go without its Releases.
+  // Use `deleteSets` for a blocking ReleaseSet, such as one that uses up a quota, so that its Releases are pruned with
+  // it.
   const sets = [...blocked.values()].flat().some(isReleaseSet) && await deleteSets(ctx, changes, options);
   if (sets) return { notes: sets.pending };
   for (const [item, blockers] of blocked) {

@@ -112,7 +112,7 @@ export class ConnectionPool {
     });
     if (this.#closed) return void connection.destroy(new LostConnectionError("the connection was closed by Convoy"));
     await connection.ready;
-    // Otherwise `acquire` would reconnect without end to a server that closes each new connection.
+    // Fail here, or `acquire` would reconnect forever to a server that closes each new connection.
     if (session.closed || session.destroyed) {
       throw markNotProcessed(new LostConnectionError("the server closed the connection"));
     }

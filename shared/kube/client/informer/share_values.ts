@@ -1,19 +1,21 @@
-/** Lets cached objects share their equal parts. @module */
+/** Saves memory by letting the objects in an informer's cache share equal strings and unchanged subtrees. @module */
 import { type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
 
-/** Longer strings seldom repeat in other objects. */
+/** Longer strings are not shared, because they seldom repeat in other objects. */
 const MAX_STRING_LENGTH = 256;
 const MAX_STRINGS = 4_096;
 /** Deeper values are not shared, so that no object can overflow the stack. */
 const MAX_DEPTH = 32;
 
-/** The strings of recent objects. `JSON.parse` makes a new copy of each name, digest and message. */
+/**
+ * The strings of recent objects, for reuse. Without it, `JSON.parse` leaves a copy of each name, digest and message.
+ */
 const strings = new Map<string, string>();
 
 /**
- * Modifies a newly parsed object so that it reuses recent strings, and the unchanged parts of its previous version.
- * The copies then die young, which is cheap. Otherwise each update would leave a whole object for a full collection.
- * Frozen parts are skipped.
+ * Modifies a newly parsed object so that it reuses recent strings, and the unchanged parts of its previous version. The
+ * parsed duplicates are then freed by a cheap young-generation garbage collection. Otherwise each update would leave a
+ * whole old object for a full collection. Frozen parts are skipped.
  */
 export function shareValues<T extends object>(object: T, previous: T | undefined): T {
   share(object as JsonObject, previous as JsonObject | undefined, 0);

@@ -215,7 +215,7 @@ class KubeconfigReader {
     const entryName = `the auth-provider of user "${userName}"`;
     if (!isObject(provider) || provider.name !== "oidc") {
       this.fail(
-        `${entryName} is not oidc, and Kubernetes has removed the others`,
+        `${entryName} is not oidc, and Kubernetes has removed the other auth providers`,
         "use an exec plugin, such as gke-gcloud-auth-plugin or kubelogin",
       );
     }

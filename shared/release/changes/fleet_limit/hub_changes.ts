@@ -26,7 +26,10 @@ export type ChangeContext =
   >
   & { renderer: Pick<Uses<"renderer">["renderer"], "loadContent">; progress?: ApplyProgress };
 
-/** What the earlier reconciles of the same apply have done. A large apply takes many, which must not repeat dry runs. */
+/**
+ * The progress that earlier reconciles have made on the same apply. A large apply takes many reconciles, and this keeps
+ * them from repeating dry runs.
+ */
 export interface ApplyProgress {
   isAccepted(id: string): boolean;
   /** Whether this reconcile directly continues one that has yielded its worker. */
@@ -139,7 +142,10 @@ async function predictObject(
   return spec ? { ...base, metadata: manifest.metadata, spec: spec as JsonObject } : live;
 }
 
-/** Returns undefined if the hub rejects the manifest. */
+/**
+ * Returns the result of a dry-run apply, from the cache if it is still valid, or undefined if the hub rejects the
+ * manifest.
+ */
 async function dryRun(
   { target, signal, progress }: ChangeContext,
   { id, resource }: ApplyItem,
@@ -149,7 +155,8 @@ async function dryRun(
   const basis = digestBasis(manifest, live);
   const known = progress?.dryRuns.get(id);
   const version = live?.metadata.resourceVersion;
-  // After a pause, another version may mean other field owners, which the cached object does not show.
+  // Unless this reconcile directly continues the last one, also require the same resourceVersion. A new one may mean
+  // that field managers have changed, which the cached object does not show.
   if (known?.basis === basis && (progress!.isContinued || known.version === version)) return known.result;
   const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal };
   const result = resource && await target.client.apply<Unstructured>(resource, manifest, options).catch((error) => {
@@ -160,7 +167,7 @@ async function dryRun(
   return result;
 }
 
-/** A write of the status does not change the digest. */
+/** Returns a digest of the inputs of a dry run. A write to the live object's status does not change it. */
 function digestBasis(manifest: Unstructured, live: Unstructured | undefined): string {
   const { uid, generation, resourceVersion, labels, annotations } = live?.metadata ?? {};
   return hash("sha256", stringifyJson([manifest, uid, generation ?? resourceVersion, labels, annotations]));
