@@ -9,12 +9,12 @@ export function requestedAt({ metadata }: KubeObject): string {
 }
 
 /**
- * Enqueues a source with priority when its fetch annotation changes, since the controller itself reacts only to spec changes.
- * Returns a function that removes the handler.
+ * Enqueues a source with priority when its `fetch-requested-at` annotation changes. The controller itself reacts only
+ * to spec changes. Returns a function that removes the handler.
  */
 export function watchFetchRequests<T extends KubeObject>(sources: Informer<T>, enqueue: Enqueue): () => void {
   return sources.addHandler({
-    // The request of a rollback can precede the start of this controller.
+    // A restored ReleaseSet may have requested a fetch for its rollback before this controller started.
     onAdd(source) {
       if (requestedAt(source) === ROLLBACK_FETCH) enqueue.add(keyOf(source), true);
     },

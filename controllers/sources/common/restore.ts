@@ -19,7 +19,8 @@ export async function restoreArtifact(
   if (await artifacts.has(digest)) return;
   const fetched = await fetchRevision();
   if (fetched.digest === digest) return;
-  // An artifact of version 0.4.0 has no list of skipped submodules, and one of 0.5.0 lacks their commits.
+  // Older versions of Convoy stored the same commit under another digest, so try their formats too. Version 0.5.0
+  // listed skipped submodules without their commits, and 0.4.0 did not list them.
   const files = await artifacts.files({ digest: fetched.digest, revision, lastUpdateTime: "" }, "");
   const skipped = await readSkippedSubmodules(files.find(({ path }) => path === SKIPPED_SUBMODULES));
   const withoutCommits = encodeSkippedSubmodules(new Map(skipped.keys().map((path) => [path, ""])));

@@ -51,7 +51,7 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
 
   constructor(private readonly deps: WriterDeps<T>) {}
 
-  /** The number of retained writes. */
+  /** The number of sources whose last status write is kept in memory, in case the cache is behind. */
   get size(): number {
     return this.#written.size;
   }
@@ -94,7 +94,8 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
     try {
       const options = { subresource: "status", dropManagedFields: true, signal };
       const stored = await client.update<T>(resource, { ...source, status: next }, options);
-      // Reading evicts the writes that the cache has received. A source that names a commit is seldom read again.
+      // Drop the remembered writes that the cache has since received, which `get` does as a side effect. Otherwise they
+      // would pile up, because a source that is fixed to a commit is seldom read again.
       for (const written of this.#written.keys()) this.get(written);
       const replaced = this.#written.get(key)?.replaced ?? new Set();
       const { resourceVersion } = source.metadata;

@@ -34,7 +34,11 @@ import { runRoleController } from "../../common/mod.ts";
 
 const BY_NAMESPACE = "source-by-namespace";
 const BY_ORIGINAL = "source-by-original";
-/** Many Releases move to a shared snapshot at once. Their sets have found that they have no dependencies. */
+/**
+ * How long to wait before looking for the dependencies of a shared snapshot. The delay batches the many Releases that
+ * move to it at once. It holds none of them up, because their ReleaseSets have already found that they have no
+ * dependencies.
+ */
 const SHARED_SNAPSHOT_DELAY_MS = 5_000;
 
 /** Extends a source role so that it also fetches what the charts and kustomizations in its sources reference. */

@@ -133,7 +133,8 @@ export class DependencyReconciler {
     for (const [repository, items] of Map.groupBy(fetchableItems(source, cache), getOriginKey)) {
       if (cache.busy.has(repository)) continue;
       const origin = this.deps.findOrigin(source, items[0]!.dependency);
-      // Only now, because a fetch that was in progress may have resolved the reference before the request.
+      // Handle fetch requests only while no fetch of this repository is running. A running fetch may have resolved the
+      // reference before the request arrived, so it cannot satisfy the request.
       for (const item of items.filter(({ isRequested }) => isRequested)) {
         item.isRequested = false;
         item.isStale ||= isMovingRemote(item.dependency) && hasResult(item.entry);

@@ -121,7 +121,7 @@ function explain(
 ): string {
   if (owner) return `${kind} ${keyOf(owner)}: ${message}`;
   if (reason === "HostNotAllowed") return message;
-  return `${message}; to set spec fields, create a ${kind} for this URL in namespace ${namespace}`;
+  return `${message}; to set spec fields for this dependency, such as credentials, create a ${kind} for this URL in namespace ${namespace}`;
 }
 
 function toFailure(error: unknown): SourceFailure {

@@ -70,7 +70,10 @@ export async function writeConfig(
   await writeFile(git.config, config, PRIVATE_FILE);
 }
 
-/** The variables of git that concern the user's access. Others, such as those of a hook, may select a repository. */
+/**
+ * Matches the user's environment variables that are passed on to git. Of the `GIT_` variables, only those for
+ * configuration and access match. Others, such as the `GIT_DIR` of a Git hook, could select another repository.
+ */
 const USER_VARIABLE = /^(?!GIT_|LC_ALL$)|^GIT_(CONFIG_|SSH|SSL_|ASKPASS$|PROXY_|HTTP_|EXEC_PATH$)/;
 
 /** Makes git use the user's own configuration, credential helpers and SSH agent. It never prompts. */
@@ -84,7 +87,8 @@ export async function writeUserConfig(
   const redirects = forbidsRedirects ? "[http]\n\tfollowRedirects = false\n" : "";
   await writeFile(git.config, `${BASE_CONFIG}${redirects}[remote "origin"]\n\turl = ${quote(url)}\n`, PRIVATE_FILE);
   const count = Number(env.GIT_CONFIG_COUNT) || 0;
-  // The address is validated, so only the user's url.*.insteadOf can lead to a local repository.
+  // It is safe to allow `file`. The address was validated, so only the user's own url.*.insteadOf setting can turn it
+  // into a local path.
   git.protocols = "https:http:ssh:file";
   git.env = {
     ...Object.fromEntries(
@@ -134,7 +138,7 @@ function buildAuthorization(values: SecretValues, address: Address): string | un
   if (values.name === undefined || login || ca || client) return formatAuthorization(login);
   throw new SourceFailure(
     "SecretMissing",
-    `Cannot use Secret ${values.name}: it has neither username and password nor bearerToken, tls.crt or ca.crt; add one`,
+    `Cannot use Secret ${values.name}: it has no credentials; add the keys username and password, or bearerToken, tls.crt or ca.crt`,
   );
 }
 

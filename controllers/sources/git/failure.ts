@@ -141,7 +141,7 @@ export function classifyGitError(stderr: string, host: string, retryAfterMs?: nu
   );
 }
 
-/** Returns the message of a failure whose address comes from another place than `spec.url`. */
+/** Returns the failure's message with `spec.url` replaced by `place`, for a URL that is configured elsewhere. */
 export function replaceUrlField({ message }: SourceFailure, place: string): string {
   return message.replaceAll("spec.url", place);
 }

@@ -41,7 +41,7 @@ export interface FetchContext extends Pick<RemoteOptions, "authorize"> {
   /** Whether a new commit is likely, as after a webhook. A branch is then fetched without listing the refs first. */
   expectsChange?: boolean;
   memory?: PollMemory;
-  /** An artifact that was fetched with the same spec. A change reads only the files that differ from it. */
+  /** An artifact that was fetched with the same spec. Fetching a planned change reuses its unchanged files. */
   deployed?: FetchedArtifact | undefined;
 }
 

@@ -77,7 +77,7 @@ function isFile({ mode, path }: Pick<TreeEntry, "mode" | "path">, { include }: R
   return mode !== SUBMODULE && path !== SKIPPED_SUBMODULES && include(path);
 }
 
-/** Returns the submodules that only `spec.recurseSubmodules` keeps out of the artifact. */
+/** Returns the submodules that would be in the artifact if `spec.recurseSubmodules` were true. */
 function listSkipped(entries: readonly TreeEntry[], { include }: ReadOptions): SkippedSubmodules {
   const links = entries.filter(({ mode, path }) => mode === SUBMODULE && include.mayMatchUnder(path));
   return new Map(links.map(({ path, oid }) => [path, oid]));

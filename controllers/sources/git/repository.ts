@@ -37,11 +37,14 @@ export interface RemoteAccess {
   /** The address to contact, which may be the target of a redirect. */
   address: Address;
   forbidsRedirects: boolean;
-  /** Runs git with these variables and the Git configuration that they select, instead of a Secret. */
+  /** The user's environment. If set, git uses it and the user's Git configuration instead of a Secret. */
   userEnv?: Environment;
 }
 
-/** Decides how a repository or a submodule is contacted. @throws SourceFailure to prevent that */
+/**
+ * Returns the address and settings with which to contact a repository or a submodule.
+ * @throws SourceFailure if it must not be contacted
+ */
 export type AuthorizeRemote = (address: Address, signal: AbortSignal) => Promise<RemoteAccess>;
 
 export interface RemoteOptions {
@@ -333,7 +336,10 @@ export class RemoteRepository {
       this.#git,
     );
     if (result.code !== 0) {
-      throw new SourceFailure("FetchFailed", "Cannot fetch: git failed to create a repository in the data directory");
+      throw new SourceFailure(
+        "FetchFailed",
+        "Cannot fetch: git failed to create a repository in the data directory; check its free space and permissions",
+      );
     }
     this.#initialized.add(name);
     return this.#optionsFor(name);

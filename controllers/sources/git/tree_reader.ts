@@ -135,7 +135,10 @@ function decodePath(bytes: Buffer): string {
 
 function checkLimits(entries: readonly TreeEntry[], limits: TreeLimits): void {
   const tooLarge = (detail: string) =>
-    new SourceFailure("TooLarge", `Cannot store the commit: ${detail}; use spec.include or spec.exclude`);
+    new SourceFailure(
+      "TooLarge",
+      `Cannot store the commit: ${detail}; use spec.include or spec.exclude to select fewer files`,
+    );
   if (entries.length > limits.entries) throw tooLarge(`it has more than ${limits.entries} files`);
   const total = entries.reduce((sum, { size }) => size > limits.fileBytes ? sum : sum + size, 0);
   if (total > limits.totalBytes) {

@@ -300,7 +300,7 @@ export class GitSourceReconciler {
       ? '. If the branch was renamed, push that change of spec.ref to the new one. For the source of a root Release, then run "convoy bootstrap"'
       : "";
     const message = reason === "RefNotFound" && !repository.spec.ref?.commit
-      ? `${cause}. The next fetch is within ${interval}, or now with "convoy sync gitrepo/${name}${
+      ? `${cause}. The next fetch is within ${interval}. To fetch now, run "convoy sync gitrepo/${name}${
         formatNamespaceFlag(repository)
       }"${rename}`
       : cause;

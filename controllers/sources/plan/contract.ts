@@ -71,8 +71,9 @@ export interface OpenChange extends ChangeCommits {
   /** Like {@link resolve}, for one GitRepository by `namespace/name`. The caller must check the Grant. */
   getRepository(key: string, side: PlanSide, edited?: EditedSources): Promise<GitRepository | NotFetched | undefined>;
   /**
-   * Whether {@link resolve} would download the same files on both sides, for a Release whose spec and own files do not
-   * change. It downloads nothing. Only sources that have nothing stored provide it, and such a Release is not resolved.
+   * Whether {@link resolve} would download the same files before and after the merge, given that the Release's spec and
+   * its own files do not change. If so, the plan skips the Release. The check itself downloads nothing. Only local
+   * plans implement it, because they have no stored artifacts.
    */
   keepsDownloads?(release: Release, edited?: EditedSources): Promise<boolean>;
   /** Allows the artifacts to be pruned. */

@@ -1,4 +1,4 @@
-/** Fetches the chart dependencies and remotes of a planned Release. @module */
+/** Fetches the chart dependencies and remote Kustomize resources of a Release in a plan. @module */
 import type { Dependency, HelmRegistry, Release } from "../../../shared/api/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import {
@@ -27,7 +27,10 @@ interface SourceUse {
   release: Release;
   source: SourceObject;
   edited: EditedSources | undefined;
-  /** Whether a new address may be tried, without credentials and if it is a public HTTPS server. */
+  /**
+   * Whether a following root renders the Release. If so, the plan may fetch a dependency from an address that no source
+   * uses yet, but only from a public HTTPS server and without credentials.
+   */
   isConverted: boolean;
 }
 
@@ -40,7 +43,10 @@ export function fetchDependencies(
   return collectDependencies(ctx.missingDependencies, use.release, artifact, (one) => fetchDependency(ctx, use, one));
 }
 
-/** Calls `fetch` for each dependency of the Release, including those of the fetched remotes. */
+/**
+ * Calls `fetch` for each dependency of the Release, and returns the results. This includes the dependencies that a
+ * fetched remote kustomization references in turn.
+ */
 export async function collectDependencies(
   cache: MissingDependencyCache,
   release: Release,
@@ -96,7 +102,8 @@ async function fetchDependency(
   const mayUse = ({ kind, metadata }: SourceObject): boolean =>
     !catalog.checkGrant(release.metadata.namespace ?? "", kind, metadata);
   const address = getAddress(dependency);
-  // A source controller contacts the address of each entry, also if it has never succeeded.
+  // An address is not new if it is in a source's `status.dependencies`. The source controller already contacts it, even
+  // if no fetch has succeeded.
   const entries = existing.filter(mayUse).flatMap(({ status }) => status?.dependencies ?? [])
     .filter((entry) => getAddress(entry) === address);
   const isNew = entries.length === 0;
@@ -109,7 +116,8 @@ async function fetchDependency(
       throw fetcher.refuseAddress(dependency.repository, namespace);
     }
     if (isNew && origin.id !== findOriginId(sources.filter(mayUse))) {
-      const problem = `No Grant allows namespace ${release.metadata.namespace} to use the source that provides it`;
+      const problem =
+        `No Grant allows namespace ${release.metadata.namespace} to use the source that provides this dependency`;
       throw new UnplannedFetch("HostNotAllowed", problem);
     }
     return {
@@ -135,7 +143,10 @@ function getAddress({ type, repository, reference }: MissingDependency): string 
   return type ? `File ${repository.split("?")[0]} ${reference}` : `Chart ${repository}`;
 }
 
-/** Whether and when such a remote receives the merge depends on webhooks, so its old files prove nothing. */
+/**
+ * Returns the failure for a remote Kustomize resource that follows the branch that the change is merged into. A plan
+ * cannot predict its files, because webhooks decide whether and when it is fetched again after the merge.
+ */
 export function mergedRemoteFailure(dependency: MissingDependency): SourceFailure {
   const problem = `The ${describeDependency(dependency)} follows the branch that the change is merged into`;
   return new UnplannedFetch("Unsupported", `${problem}; reference it by a relative path or a commit`);

@@ -1,4 +1,8 @@
-/** Resolves one side of a plan in the hub, with only the addresses and credentials that its sources already use. @module */
+/**
+ * Fetches a Release's sources for a plan that runs in the hub, either before or after the merge. It uses only the
+ * addresses and credentials that those sources already use.
+ * @module
+ */
 import {
   type Dependency,
   findArtifactEntry,

@@ -1,4 +1,8 @@
-/** Gives source objects the status that they have on one side of a plan. These copies are never stored. @module */
+/**
+ * Builds copies of source objects with the status that they would have on one side of a plan, that is, before or after
+ * the merge. The copies are never stored.
+ * @module
+ */
 import {
   type Dependency,
   getSourceRef,
@@ -19,12 +23,15 @@ import { isNotFetched, toNotFetched } from "./not_fetched.ts";
 
 export interface ResolvedSource<T extends SourceObject = SourceObject> {
   source: T;
-  /** Unset if the source's status explains why there is none. */
+  /** Unset if the source has no artifact. Its status then explains why. */
   artifact: ArtifactRef | undefined;
   holds?: string[];
 }
 
-/** Finds what a Release needs. A subclass decides where the files come from, and throws a SourceFailure if it cannot. */
+/**
+ * Resolves the sources, dependencies and images that a Release needs on one side of a plan. A subclass decides where
+ * the files come from, and throws a SourceFailure if it cannot get them.
+ */
 export abstract class SideResolver {
   protected readonly edited: EditedSources | undefined;
 
@@ -44,7 +51,10 @@ export abstract class SideResolver {
     artifact: ArtifactRef,
   ): Promise<Dependency[]>;
 
-  /** @param id the source, as `Kind namespace/name` */
+  /**
+   * Converts an error to the result that says why a source was not fetched.
+   * @param id the source, as `Kind namespace/name`
+   */
   protected toNotFetched(id: string, error: unknown): NotFetched {
     return toNotFetched(id, error);
   }
@@ -67,7 +77,7 @@ export abstract class SideResolver {
       if (!original) continue;
       const entry = await this.resolveImage(original, request).catch((error) => this.toNotFetched(id, error));
       if (isNotFetched(entry)) return entry;
-      // The registry can also serve the Release's source and its other images.
+      // Keep the registry's other entries, because it may also serve the Release's source and its other images.
       const known = resolved.get(id) ?? { source: original, artifact: undefined };
       const registry = known.source as OCIRegistry;
       const artifacts = [entry, ...registry.status?.artifacts ?? []];
@@ -94,7 +104,10 @@ export abstract class SideResolver {
     return this.catalog.get(id, this.edited);
   }
 
-  /** @param isRendered false for a values repository, which has no dependencies */
+  /**
+   * Resolves the Release's source and the dependencies of its files. Returns undefined if the source does not exist.
+   * @param isRendered false for a repository that only supplies values files, and so has no dependencies
+   */
   async #resolveUse(release: Release, isRendered: boolean): Promise<ResolvedSource | NotFetched | undefined> {
     const ref = getSourceRef(release);
     const denied = this.catalog.checkGrant(release.metadata.namespace ?? "", ref.resource.kind, ref);

@@ -23,7 +23,7 @@ export interface RegistryLimits {
   tags: number;
   /** Restricts requests, including redirects, to HTTPS servers with public IP addresses. @default false */
   publicOnly: boolean;
-  /** Applies unless `publicOnly` is set. */
+  /** Checks the URL of each request. It is ignored if `publicOnly` is set. */
   checkUrl?: UrlCheck | undefined;
 }
 

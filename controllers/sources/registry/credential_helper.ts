@@ -6,7 +6,7 @@ import type { RegistryAddress } from "./address.ts";
 import { type Credentials, readCredentials } from "./credentials.ts";
 
 export interface HelperDeps {
-  /** Replaces the credentials of `spec.secretRef`. */
+  /** Credentials to use instead of those in the Secret that `spec.secretRef` names. */
   credentials?: Credentials | undefined;
   /** The helpers that may run. @default none */
   credentialPlugins?: PluginAllowlist | undefined;
@@ -55,7 +55,10 @@ export async function getRegistryCredentials(
   }
 }
 
-/** Returns undefined if the helper has no login for the host. @throws ProgramError, or the abort reason */
+/**
+ * Runs a Docker credential helper, and returns its credentials for the host, or undefined if it has none.
+ * @throws ProgramError, or the abort reason
+ */
 export async function runCredentialHelper(
   program: Program,
   host: string,

@@ -9,9 +9,12 @@ import type { RegistryClient, RegistryLimits } from "./client.ts";
 import type { HelperDeps } from "./credential_helper.ts";
 import { type Content, type Manifest, selectContent, selectManifest } from "./manifest.ts";
 
-/** Keeps downloaded archives between processes. */
+/** A cache of downloaded archives that outlives the process. */
 export interface ArchiveCache {
-  /** Writes the archive with this digest to `path`, or else calls `download` to write and verify it. */
+  /**
+   * Writes the cached archive with this digest to `path`. If it is not cached, calls `download`, which must write the
+   * archive there and verify it.
+   */
   load(digest: string, path: string, download: () => Promise<unknown>): Promise<void>;
 }
 

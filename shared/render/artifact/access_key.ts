@@ -65,7 +65,10 @@ export function cacheAccessKey(
   };
 }
 
-/** Returns the key of the digests with which a change of configuration restarts a workload. */
+/**
+ * Returns the secret key for configuration digests, and creates it if needed. These digests are annotations on a Pod
+ * template, which restart the workload when its ConfigMaps or Secrets change.
+ */
 export function ensureDigestKey(
   { client, options }: { client: KubeClient; options?: { systemNamespace?: string | undefined } },
 ): Promise<string> {

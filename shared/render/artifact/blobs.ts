@@ -20,7 +20,10 @@ export interface BlobBatch {
 /** Blobs named by the SHA-256 of their content. Each has its own file, or is in a pack. */
 export class Blobs {
   readonly #packs: Packs;
-  /** The blobs that {@link verify} has read. Most are part of many artifacts. */
+  /**
+   * The hashes of the blobs that {@link verify} has found intact. Most blobs belong to many artifacts, so this saves
+   * reading them again.
+   */
   readonly #verified = new Set<string>();
   #verifying: Promise<unknown> = Promise.resolve();
 
@@ -33,8 +36,9 @@ export class Blobs {
   }
 
   /**
-   * Stores a blob, and updates its modification time so that {@link sweep} retains it. It is not synced to the disk:
-   * {@link verify} detects the damage of a power loss, and the fetch that follows repairs all blobs of the artifact.
+   * Stores a blob, and updates its modification time so that {@link sweep} retains it. The write is not synced to the
+   * disk. If a power loss damages the blob, {@link verify} detects that, and the next fetch repairs all blobs of the
+   * artifact.
    */
   async put(hash: string, data: Uint8Array, now: Date): Promise<void> {
     await systemClock.awaitTimeSlice!();
@@ -97,7 +101,7 @@ export class Blobs {
     });
   }
 
-  /** Whether the blobs of all entries are intact. Calls take turns, so that none repeats the reads of another. */
+  /** Whether the blobs of all entries are intact. Calls run one at a time, so that no blob is read twice. */
   verify(entries: readonly TreeEntry[]): Promise<boolean> {
     const result = this.#verifying.then(async () => {
       for (const { sha256: hash, size, link } of entries) {

@@ -38,12 +38,15 @@ export interface BaseArtifact {
   removed: string[];
 }
 
-/** Selects files by what is known without reading them. */
+/** Selects files by their path and digest, without reading their content. */
 export type FileFilter = (path: string, digest: string | undefined) => boolean;
 
 /** Looks up the files of an artifact. A trailing slash or `.` in the path of a directory is ignored. */
 export interface ArtifactIndex {
-  /** Stands for the list of all files in a digest. It is set only if such a digest is never stored. */
+  /**
+   * Identifies the whole set of files, so that a digest can hash this string instead of listing them all. That gives a
+   * different digest, so it is set only where digests are never stored.
+   */
   readonly identity?: string;
   file(path: string): ArtifactFile | undefined;
   isFolder(path: string): boolean;
@@ -53,7 +56,10 @@ export interface ArtifactIndex {
 
 /** Stores artifacts by digest. A partially written artifact is never visible. */
 export interface ArtifactStore {
-  /** How to get the files of a skipped submodule, if the artifacts do not come from a GitRepository. */
+  /**
+   * Advice for error messages on how to get the files of a submodule that was not fetched. It is set if the artifacts
+   * do not come from a GitRepository.
+   */
   readonly submoduleFix?: string | undefined;
   has(digest: string): Promise<boolean>;
   /** Stores a stream of entries, which may arrive in any order, and returns the digest of the tree. */

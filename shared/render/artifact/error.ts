@@ -14,7 +14,7 @@ export class ArtifactError extends Error {
   }
 }
 
-/** Whether a read has failed for the entry itself, such as a bad symlink, so that it always will. */
+/** Whether a read failed because the entry itself is unsafe, such as a dangling symlink. A retry cannot help. */
 export function isUnsafeEntry(error: unknown): error is ArtifactError {
   return error instanceof ArtifactError && error.problem === "Unsafe";
 }

@@ -17,8 +17,8 @@ export class MemoryArtifactStore extends TreeStore implements ArtifactStore {
   }
 
   /**
-   * Stores a tree without its contents, and returns its digest.
-   * @param identity determines all entries, so that a large tree need not be hashed
+   * Stores a list of files without their content, which is read on demand. Returns the artifact's digest.
+   * @param identity values that uniquely identify the tree. If set, they are hashed instead of all its entries
    */
   putTree(tree: Tree, identity?: unknown[]): string {
     const digest = identity ? `sha256:${sha256(JSON.stringify(identity))}` : treeDigest(tree.entries);

@@ -4,7 +4,7 @@ import type { ArtifactFile, NewEntry } from "./contract.ts";
 /** Only an artifact with a skipped submodule has this file. It is no input of a render. */
 export const SKIPPED_SUBMODULES = ".convoy-skipped-submodules";
 
-/** The commit of each submodule, by its path. It is empty in an artifact of version 0.5.0. */
+/** Maps the path of each submodule that was not fetched to its commit, which is "" if Convoy 0.5.0 stored it. */
 export type SkippedSubmodules = ReadonlyMap<string, string>;
 
 export function encodeSkippedSubmodules(submodules: SkippedSubmodules): NewEntry {

@@ -128,7 +128,8 @@ export class DiskArtifactStore extends TreeStore implements ArtifactStore {
 
   protected override readContent(hash: string, ref?: ArtifactRef, size?: number): Promise<Uint8Array> {
     return this.#readBlob(hash, size).catch(async (error) => {
-      // Callers keep their listings, and their next attempt may not call `files` again.
+      // Download the artifact again now. Callers keep their file lists, so their retry may not call `files`, which
+      // would otherwise repair it.
       if (error instanceof ArtifactError && ref?.url) await this.#downloadTree(ref).catch(() => {});
       throw error;
     });
@@ -226,7 +227,8 @@ export class DiskArtifactStore extends TreeStore implements ArtifactStore {
     if (cached) return cached;
     const removals = this.#removals;
     const tree = await this.#readTree(digest);
-    // Sources check for their artifacts at the start, so damage that a later read finds would be repaired late.
+    // Verify the blobs when a tree is first loaded. Source controllers check for their artifacts at startup, so they
+    // refetch a damaged one at once. Damage that only a later read found would be repaired much later.
     const isDamaged = tree && !this.#known.has(digest) && !await this.#blobs.verify(tree.entries);
     if (isDamaged && !this.#known.has(digest)) await this.#removeTree(digest);
     // The file may have been removed after it was opened.

@@ -11,11 +11,11 @@ import {
 } from "./skipped_submodules.ts";
 import { normalizePath, resolvePath, type Tree, type TreeEntry } from "./tree.ts";
 
-/** The methods of an `ArtifactStore` that read. A subclass decides where trees and contents are kept. */
+/** Implements the read methods of an `ArtifactStore`. A subclass decides where file lists and content are kept. */
 export abstract class TreeStore {
   readonly #paths = new PathDigests((hash) => this.readContent(hash));
 
-  /** @param maxEntries the number of files to which directory symlinks may expand */
+  /** @param maxEntries the maximum number of files to which directory symlinks may expand */
   constructor(private readonly maxEntries: number) {}
 
   /** Returns undefined if the tree is not stored locally. */
@@ -86,7 +86,7 @@ export abstract class TreeStore {
     return readSkippedSubmodules(found && "file" in found ? this.#file(ref, tree, found.file) : undefined);
   }
 
-  /** Returns the path and the identity of each file that a symlink shows. */
+  /** Returns a string with the path and digest of each file that is reached through a symlink. */
   #describeLinked(ref: ArtifactRef, tree: Tree): Set<string> {
     const files = [...this.#listPlain(ref, tree, tree.links), ...this.#listLinked(ref, tree, tree.links)];
     return new Set(files.map(({ path, linkedAt, digest }) => [path, linkedAt, digest].join("\0")));

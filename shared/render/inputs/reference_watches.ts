@@ -61,7 +61,10 @@ export class ReferenceWatches {
     else this.#followed.delete(release);
   }
 
-  /** Returns a text that changes whenever the watch reports a change of the object, or "unknown" without a working watch. */
+  /**
+   * Returns a version string that changes whenever the watch reports a change of the object. Returns "absent" if the
+   * object does not exist, and "unknown" if there is no working watch.
+   */
   getVersion(object: WatchedObject): string {
     const { informer } = this.#scopes.get(scopeId(object)) ?? {};
     if (!informer?.synced || informer.isLost) return "unknown";

@@ -128,7 +128,7 @@ export class ReferencedData {
         : `Release ${generatedBy} generates`;
       throw new ValuesPendingError(
         `Waiting for ${describeReference(release, current)}, which ${state}. ` +
-          "If that Release is observe-only, the other tool has to apply it",
+          "If that Release is observe-only, the tool that deploys its application, such as Flux, has to apply the object",
       );
     };
   }

@@ -119,7 +119,10 @@ function isSecret(release: Release, from: Reference): boolean {
   return (from.kind === "Secret" || isPrivateConfigMap(release, from)) && !from.useName;
 }
 
-/** Whether a converted Release reads a ConfigMap that only the cluster has. */
+/**
+ * Whether the reference is to a ConfigMap in `spec.convertedFrom.privateConfigMaps`. Such a ConfigMap exists only on
+ * the cluster, and not in the repository that the Release was converted from.
+ */
 export function isPrivateConfigMap({ metadata, spec }: Release, { kind, clusterNamespace, name }: Reference): boolean {
   return kind === "ConfigMap" &&
     Boolean(spec.convertedFrom?.privateConfigMaps?.includes(`${clusterNamespace ?? metadata.namespace}/${name}`));
@@ -135,7 +138,7 @@ function requireGenerated({ name, clusterNamespace, generatedBy }: Reference, ti
   }
   if (!clusterNamespace || !hasHashSuffix(name)) return;
   throw new ValuesError(
-    `${title} not found. Its name ends in a Kustomize hash, so it is required even if it is optional. ` +
+    `${title} not found. Its name ends in a Kustomize hash, so it is required even if the entry is marked optional. ` +
       `In spec.render.${field}, remove the hash and set generatedBy to the Release that generates it, or remove the entry`,
   );
 }

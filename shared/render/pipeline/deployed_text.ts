@@ -1,12 +1,17 @@
-/** Keeps the deployed form of a text if only the way in which it was rendered would change it. @module */
+/**
+ * Keeps the deployed value of a string field if a new render differs from it only in line breaks that depend on the
+ * tool or version that rendered it.
+ * @module
+ */
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import type { RenderedRelease } from "./render.ts";
 import { reprintFolded, trimBreak } from "./kustomize/folded_scalars.ts";
 
 /**
- * Handles the block scalar that ends a template without a line break. Helm adds one to each document, as Convoy does. With
- * a post-renderer, which Flux always has, Helm 4 parses the document before that.
+ * Removes the final newline of a string if the deployed value lacks it and the string ends a template. Helm and Convoy
+ * add a newline to each document, which becomes part of a block scalar at its end. With a post-renderer, which Flux
+ * always uses, Helm 4 parses the document before it adds the newline.
  */
 export function keepFinalNewlines(rendered: RenderedRelease, deployed: readonly Unstructured[]): RenderedRelease {
   const endings = new Set(rendered.outputs[0]?.manifests.map(({ text }) => getLastLine(text)).filter(Boolean));
@@ -18,8 +23,8 @@ export function keepFinalNewlines(rendered: RenderedRelease, deployed: readonly 
 }
 
 /**
- * Keeps a folded scalar that was deployed with fewer blank lines. Helm 3 adds them once instead of twice, and Convoy 0.5.0
- * added none.
+ * Keeps the deployed value of a folded scalar (`>`) if the new value differs only by the blank lines that go-yaml adds.
+ * Helm 4 adds them twice, Helm 3 adds them once, and Convoy 0.5.0 added none.
  */
 export function keepFolds(objects: Unstructured[], deployed: readonly Unstructured[]): Unstructured[] {
   return mergeTexts(objects, deployed, (text, old) => {
@@ -34,8 +39,9 @@ export function withObjects(rendered: RenderedRelease, objects: Unstructured[]):
 }
 
 /**
- * Calls `select` for each text that differs from the deployed one in the same field. Returns `objects` if that changes none.
- * @param deployed manifests, which may lack their namespace
+ * Replaces each string that differs from the same field of the deployed object with the result of `select`. Returns
+ * `objects` itself if nothing changes.
+ * @param deployed the deployed manifests, which may lack their namespace
  */
 function mergeTexts(
   objects: Unstructured[],

@@ -1,4 +1,8 @@
-/** Finds the Secret values that a chart looks up, by rendering it with two different stand-ins for them. @module */
+/**
+ * Finds the parts of a chart's output that come from Secrets that it reads with `lookup`. It renders the chart twice,
+ * with different placeholders for the Secrets' data, and compares the results.
+ * @module
+ */
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { isSecret } from "../../masking/mod.ts";

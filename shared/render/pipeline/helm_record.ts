@@ -14,21 +14,25 @@ import { type Installation, parseHelmManifests } from "./helm/application.ts";
 import { createCounterpartFinder } from "./helm/keep_generated.ts";
 import type { JobRenderer } from "./job_renderer.ts";
 
-/** Whether the record shows that the job's values are not deployed. A salted hash of a changed password would hide that. */
+/**
+ * Whether the job's Helm values differ from those in Helm's release record. Comparing the rendered objects is not
+ * enough, because a preserved salted hash would hide a changed password.
+ */
 export function hasOtherValues(record: JsonObject | undefined, { job, settings }: ChartJob): boolean {
   if (!record?.config) return false;
   const values = job.values.reduce<JsonValue>(
     (all, { text }) => mergePatch(all, unlessThrown(YamlError, () => parseYaml(text).value) ?? {}),
     {},
   );
-  // Flux merges values files into the chart, so the record lacks their values.
+  // Flux merges values files into the chart, so the record lacks their values. If the Release has such files, compare
+  // only the values that the record has.
   return !equalJson(values, mergePatch(settings.helm?.valuesFiles?.length ? values : {}, record.config));
 }
 
 /**
- * Selects `.Release.Revision` for a Release that observes or takes over. A takeover repeats Helm's revision only if it changes
- * no object. An observation does so unless an object that is named after the revision has changed, because Helm will never
- * update that one.
+ * Selects `.Release.Revision` for a Release that observes or takes over a Helm release: either Helm's current revision
+ * or `upgrade`. A takeover keeps Helm's revision only if that changes no object. An observing Release keeps it unless
+ * an object whose name contains the revision has changed, because Helm will never update that object.
  */
 export async function selectRevision(
   renderer: JobRenderer,

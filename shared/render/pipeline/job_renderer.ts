@@ -28,9 +28,12 @@ export interface RenderContent extends RenderFacts {
   inputs?: string | undefined;
   /** Unset if they are unknown, as for a chart that version 0.4.0 has rendered. */
   clusterValues?: readonly ClusterValue[] | undefined;
-  /** Unset if there are no charts with Secrets, or if version 0.5.0 or an earlier one has rendered them. */
+  /**
+   * The Secrets that have generated values. Unset if the Render has no charts with Secrets, or if it was made by Convoy
+   * 0.5.0 or earlier.
+   */
   generatedSecrets?: readonly GeneratedSecret[] | undefined;
-  /** The digest of the values of a chart that generates others. */
+  /** The digest of the Helm values. It is set for a chart that generates values, such as random passwords. */
   valuesDigest?: string | undefined;
   /** What the next conversion of a following root needs if a build fails. */
   outlines?: string | undefined;
@@ -50,11 +53,11 @@ export interface ResolvedRender extends RenderContent {
   action?: "Install" | "Upgrade";
 }
 
-/** Where a render takes generated values from, and which of them. */
+/** Where a render finds the earlier generated values, and which of them it keeps. */
 export interface GeneratedSource {
   earlier: EarlierObject;
   keeps: KeptValues;
-  /** Helm's record, if the chart is rendered as Helm has deployed it. */
+  /** Helm's release record. It is set if the render reproduces what Helm has deployed. */
   record?: JsonObject | undefined;
   findLastValues?: RenderTools["findLastValues"];
   findReplacedValues?: RenderTools["findReplacedValues"];
@@ -78,7 +81,7 @@ export interface ResolveContext {
   needsChartOutput?(sourceDigest: string): Promise<boolean>;
   /** The objects of the active Render, if `load` withholds it. Only their identities affect the result. */
   deployed?: readonly Unstructured[] | undefined;
-  /** Returns the installation's key for the digests of configuration. Only a server has it. */
+  /** Returns the secret key for the configuration digests on Pod templates. Only a Convoy server has the key. */
   getDigestKey?: (() => Promise<string>) | undefined;
   /** The objects whose configuration digests are kept, instead of the active Render's. */
   digestBase?: { objects: readonly Unstructured[]; isStandIn?: boolean } | undefined;
@@ -115,7 +118,8 @@ export class JobRenderer {
     const operation = `read the generated values of ${object.kind} "${object.metadata.name}"`;
     const { reader } = this.context;
     const result = await reader.readLive(object);
-    // The Release's account may get its permissions only with the install.
+    // The Release's account may get its permissions only during the install. So if the read is forbidden, check whether
+    // the object is simply missing.
     const isMissing = result.state === "Failed" && result.isForbidden &&
       (await reader.readLive(object, { isProbe: true })).state === "NotFound";
     return isMissing ? undefined : requireRead(result, operation);
@@ -222,7 +226,7 @@ export class JobRenderer {
     const isHidden = !hasPlaceholders && (rendersSecrets(release) || rendered.looksUpSecrets);
     const getKey = getDigestKey && (async () => `${await getDigestKey()} ${keyOf(release)} ${isHidden}`);
     const isWithheld = hasPlaceholders && (this.active?.secretInputs || this.active?.lookedUpSecrets);
-    // A change of these objects is no reason to render again.
+    // Do not log these reads, because a change of these objects must not trigger a new render.
     const unlogged = reader.fork();
     const readLive: EarlierObject = async (object) => {
       const result = await unlogged.readLive(object);

@@ -1,4 +1,8 @@
-/** Describes the Secrets of a new Render, for the rollbacks and deletions that come later. @module */
+/**
+ * Records which values in a new Render's Secrets were generated or read from the cluster. Later rollbacks and deletions
+ * need this record.
+ * @module
+ */
 import { isSecret } from "../../masking/mod.ts";
 import { findLookedUpValues } from "./find_cluster_values.ts";
 import { GeneratedTexts } from "./helm/generated_text.ts";
@@ -8,7 +12,11 @@ import { hasCharts, type RenderedRelease } from "./render.ts";
 import { decodeSecret, identifySecret } from "./secrets/cluster_values.ts";
 import { recordGeneratedSecrets, type SecretOrigin } from "./secrets/generated_secrets.ts";
 
-/** Records nothing if the chart rejects the stand-ins for its lookups. Its Secrets are then estimated. */
+/**
+ * Returns the Secret keys whose values come from the cluster, and the Secrets that have generated values. Returns an
+ * empty record if the chart fails to render with placeholders for its `lookup` results. Later readers then have to
+ * estimate which Secrets are generated.
+ */
 export async function recordSecrets(
   job: RenderJob,
   rendered: RenderedRelease,

@@ -60,7 +60,7 @@ interface RenderedObjects {
   isDeterministic: boolean;
   /** The engine's output for each chart. */
   outputs: HelmOutput[];
-  /** Whether the source has folded scalars that the tool of a converted application changes. */
+  /** Whether the Release was converted from Argo CD or Flux, and has folded scalars (`>`) that this tool changes. */
   hasReprinted?: boolean | undefined;
 }
 
@@ -79,7 +79,7 @@ export interface RenderedRelease
 interface ReleaseTools extends RenderTools {
   /** If set, generated values are taken from the earlier version of each object. */
   earlier?: EarlierObject | undefined;
-  /** Which of them. @default "All" */
+  /** Which generated values are taken from `earlier`. @default "All" */
   keeps?: KeptValues | undefined;
   /** Reproduces `helm.keepGenerated` of version 0.1.0, which took whole fields and checksums from the last Render. */
   previous?: () => Promise<readonly Unstructured[] | undefined>;
@@ -381,7 +381,7 @@ export function* listSourceFiles(job: RenderJob): Generator<[path: string, text:
   }
 }
 
-/** Returns a file's text for a search. An archive or a binary file yields the UTF-8 text that it contains. */
+/** Returns a file's content as text to search in. A `.tgz` is decompressed, and binary data is decoded as UTF-8. */
 export function decodeSourceFile({ path, data }: EngineFile): string {
   try {
     if (path.endsWith(".tgz")) return new TextDecoder().decode(gunzipSync(data, { maxOutputLength: MAX_SOURCE_BYTES }));

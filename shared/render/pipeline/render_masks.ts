@@ -61,7 +61,7 @@ export function createChartInfo(
   });
 }
 
-/** A ConfigMap can have Secret data too. */
+/** Whether the job has secret inputs: a Secret, a decrypted file, or a ConfigMap whose data is treated as secret. */
 function readsSecrets({ settings, secrets }: RenderJob): boolean {
   return rendersSecrets({ spec: { render: settings } }) || secrets.size > 0;
 }

@@ -116,9 +116,9 @@ export async function keepCreatedObjects(
 }
 
 /**
- * See {@link keepInstallChecksums}.
- * @param stored the deployed objects. If unset, they are those that an earlier Release has left on the cluster
- * @param isByHelm whether Helm has deployed the chart last, so that the objects on the cluster count in any case
+ * Keeps the deployed checksums of the unchanged Secrets that the chart looks up. See {@link keepInstallChecksums}.
+ * @param stored the deployed objects. If unset, the objects that an earlier Release left on the cluster are used
+ * @param isByHelm whether Helm deployed the chart last. If so, the live objects are used instead of `stored`
  */
 export async function keepLookupChecksums(
   job: RenderJob,
@@ -145,8 +145,8 @@ export async function keepLookupChecksums(
 }
 
 /**
- * Returns the live objects under the identities of their manifests, if Convoy or Helm has applied a Secret that the chart
- * looks up.
+ * Reads the live version of each manifest, and returns it with the manifest's metadata. Returns nothing unless Convoy
+ * or Helm has applied one of the Secrets that the chart looks up.
  */
 async function readInherited(
   manifests: readonly Unstructured[],
@@ -156,7 +156,7 @@ async function readInherited(
 ): Promise<Unstructured[]> {
   const secrets = await mapLimit(manifests.filter(isLookedUp), (secret) => tryReadLive(reader, secret));
   if (!secrets.some((live) => live && (isByHelm || wasApplied(live)))) return [];
-  // A workload's status is no reason to render again.
+  // Do not log these reads, because a change of a workload's status must not trigger a new render.
   const unlogged = reader.fork();
   const found = await mapLimit(manifests, async (manifest) => {
     const live = await tryReadLive(unlogged, manifest);
@@ -165,7 +165,7 @@ async function readInherited(
   return found.flat();
 }
 
-/** For a read that must not fail the render. */
+/** Returns the live object, or undefined if it is missing or cannot be read. A failed read does not fail the render. */
 async function tryReadLive(reader: TargetReader, manifest: Unstructured): Promise<Unstructured | undefined> {
   const result = await reader.readLive(manifest);
   return result.state === "Found" ? result.object as unknown as Unstructured : undefined;

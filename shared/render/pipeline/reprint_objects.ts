@@ -1,4 +1,8 @@
-/** Gives the objects of a converted application the folded scalars that its tool deploys. @module */
+/**
+ * Changes folded scalars (`>`) as Argo CD or Flux does, so that a converted Release deploys the same strings as that
+ * tool.
+ * @module
+ */
 import { posix } from "node:path";
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
 import { tryDecodeText } from "../../base/text/mod.ts";
@@ -24,7 +28,8 @@ export function reprintObjects(
     if (twice.has(trimBreak(text))) return reprintFolded(reprintFolded(text));
     return once.has(trimBreak(text)) ? reprintFolded(text) : text;
   };
-  // Only some versions of Flux post-render hooks, and a blank line could break one that has always worked.
+  // Leave a chart's hooks unchanged. Only some versions of Flux post-render hooks, and an added blank line could break
+  // a hook that has always worked.
   const reprinted = objects.map((located) =>
     job.type === "Helm" && hookEvents(located.object as never)
       ? located
@@ -33,7 +38,7 @@ export function reprintObjects(
   return { objects: reprinted, hasReprinted: true };
 }
 
-/** Returns the folded scalars that the tool changes, by the number of times that it writes them. */
+/** Returns the folded scalars that Argo CD or Flux changes, grouped by whether go-yaml writes them once or twice. */
 function findReprinted(job: RenderJob, outputs: readonly HelmOutput[]): Record<"once" | "twice", Set<string>> {
   const { convertedKind } = job;
   if (convertedKind === undefined) return { once: new Set(), twice: new Set() };

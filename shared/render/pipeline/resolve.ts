@@ -74,7 +74,7 @@ class Resolver {
   #isRenamed = false;
   #isTakeover = false;
   #repeatsLookups = false;
-  /** Set while the chart is rendered as another tool has deployed it. */
+  /** The source of the generated values that another tool has deployed. It is set while renders must reuse them. */
   #deployedSource: GeneratedSource | undefined;
 
   constructor(readonly job: RenderJob, readonly context: Context, readonly active: ActiveRender | undefined) {
@@ -110,8 +110,9 @@ class Resolver {
   }
 
   /**
-   * Renders the chart of a Release that observes or takes over with the revision and the generated values that the other tool
-   * has deployed. Returns undefined if that tool has not deployed it since the Release last did.
+   * Renders the chart with the Helm revision and the generated values that another tool has deployed. This is for a
+   * Release that observes or takes over that tool's application. Returns undefined if the tool has not deployed the
+   * chart since the Release last did.
    */
   async #resolveDeployedByTool(next: number): Promise<ResolvedRender | undefined> {
     const { job, active, context: { release: { spec } } } = this;
@@ -185,7 +186,7 @@ class Resolver {
     const { active } = this;
     if (!active) return undefined;
     if (await this.#wouldUndoRotation(active)) {
-      // A rotation alone renews nothing else.
+      // If only a Secret was rotated on the cluster, render again but keep all other generated values.
       this.#repeatsLookups = this.#isSameJob(active);
       if (this.#repeatsLookups) this.#renderer.clear();
       return undefined;
@@ -210,8 +211,8 @@ class Resolver {
   }
 
   /**
-   * Whether the job differs from the active Render only in the values that an upgrade would renew, such as certificates. As
-   * in Flux, a new chart version or new values are an upgrade in any case.
+   * Whether a new render differs from the active Render only in generated values that an upgrade would renew, such as
+   * certificates. Returns false if the chart version or the Helm values have changed, because Flux upgrades then too.
    */
   async #onlyRenews(rendered: RenderedRelease, active: ActiveRender): Promise<boolean> {
     const { job } = this;
@@ -220,7 +221,8 @@ class Resolver {
     if (rendered.isDeterministic || source?.keeps !== "Secrets") return false;
     if (chart && chart.version !== readChartVersion(job)?.version) return false;
     if (active.valuesDigest && active.valuesDigest !== digestValues(rendered)) return false;
-    // The next Render needs this digest anyway, and it spares most upgrades another render.
+    // Compare the digest of a render without cluster access first. The next Render needs that digest anyway, and for
+    // most upgrades it saves the extra render below.
     if (job.type === "Helm" && inputs?.offline && inputs.offline !== hash(await this.#renderer.renderOffline(job))) {
       return false;
     }
@@ -349,7 +351,8 @@ class Resolver {
     for (const candidate of candidates) {
       const stored = candidate && await this.context.load(candidate.renderRef);
       if (!candidate || !stored) continue;
-      // A Render that was only observed lacks the restarts of the takeover.
+      // A Render that was made while observing lacks the configuration digests with which the takeover restarts
+      // workloads, so skip it if the digests differ.
       if (this.#status.observedSince && !haveSameDigests(rendered.objects, stored.objects)) continue;
       const isSameJob = stored.inputs === this.#renderer.atRevision(candidate.rollout).digest;
       const isUsable = isSameJob && (!rendered.dependsOnTarget || this.#keepsSameValues(rendered, stored));
@@ -360,7 +363,10 @@ class Resolver {
     return undefined;
   }
 
-  /** Whether a new render of the same inputs can differ from the stored Render only in secrets generated for the first time. */
+  /**
+   * Whether the stored Render has the same values as the new render for all Secret keys that have an earlier value.
+   * With the same inputs, the two then differ at most in secrets that are generated for the first time.
+   */
   #keepsSameValues({ objects, outputs, keptKeys }: RenderedRelease, stored: RenderContent): boolean {
     if (this.#selectEarlierSource()?.keeps !== "Secrets" || outputs.some(({ lookups }) => lookups.length > 0)) {
       return false;
@@ -371,12 +377,14 @@ class Resolver {
   }
 
   /**
-   * Completes each Secret with the values that a commit has replaced, or removed with their key or the whole Secret.
-   * @param rows the Renders that may have such values
+   * Returns a source of earlier objects that extends `find`. It adds to each Secret the generated values that a commit
+   * has replaced or removed, whether it removed one key or the whole Secret.
+   * @param rows the Renders to search for such values
    */
   #withLastValues(find: EarlierObject, keeps: KeptValues, rows = this.#status.renders ?? []): GeneratedSource {
     const sources = { ...this.context, rows };
-    // A Render does not tell a supplied value from a renewed one, which a render that keeps more than usual would undo.
+    // Restore replaced values only if this render keeps the usual set of values. A Render does not record whether a
+    // value was supplied or renewed, so a render that keeps more could undo a renewal.
     const keepsAsUsual = keeps === "Secrets" || this.job.settings.helm?.keepGenerated;
     const earlier: EarlierObject = async (object) => {
       const found = await find(object);
@@ -421,7 +429,7 @@ class Resolver {
     if (setting || this.#repeatsLookups) return this.#withLastValues(earlier, "All");
     if (state === "Installing" || this.#isRenamed) return this.#withLastValues(live, "All", []);
     if (setting === undefined) return this.#withLastValues(earlier, this.#isTakeover ? "AllIfValid" : "Secrets");
-    // By Argo CD's rules, upgrades apply the install hooks too. That must not replace what they have generated.
+    // Under Argo CD's rules, an upgrade applies the install hooks again, so keep the values that they generated.
     const hasInstallSecret = this.active?.objects.some((one) => isSecret(one) && isInstallOnlyHook(one));
     if (!this.job.settings.argocd || !hasInstallSecret) return undefined;
     return { earlier: async (object) => isInstallOnlyHook(object) ? await earlier(object) : undefined, keeps: "All" };

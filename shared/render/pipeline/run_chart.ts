@@ -31,11 +31,14 @@ export interface RenderTools {
    * template`.
    */
   reader?: TargetReader | undefined;
-  /** For each chart of the job, the results that its generators return. */
+  /** For each chart of the job, the values that generator calls such as `randAlphaNum` return instead of new ones. */
   replay?: readonly (readonly GeneratedValue[])[] | undefined;
   /** Returns the last generated values of a Secret, in base64, including those that it no longer has. */
   findLastValues?: ((secret: Unstructured) => Promise<ReadonlyMap<string, string>>) | undefined;
-  /** Returns the generated values, in base64, that a lookup finds instead of those that the live Secret has. */
+  /**
+   * Returns the generated values, in base64, that were overwritten in the live Secret. A `lookup` returns these instead
+   * of the live values.
+   */
   findReplacedValues?: ((secret: Unstructured) => Promise<ReadonlyMap<string, unknown>>) | undefined;
 }
 
@@ -101,8 +104,9 @@ async function withReplacedValues(
 }
 
 /**
- * Adds the keys that the looked-up Secrets have lost, because some charts reject an upgrade without their password. A chart
- * that renders without them must not see them: it may create its Secret only if that is missing.
+ * Adds to the `lookup` responses the generated keys that their Secrets no longer have, because some charts reject an
+ * upgrade without their password. Use it only if the chart fails without those keys, because another chart may create
+ * its Secret only if the lookup finds none.
  *
  * @returns whether a response has changed
  */

@@ -1,17 +1,23 @@
 /** Separates Convoy's own text in a message from the text of files, values and engines, which may need redaction. @module */
 
-/** The parts of a message. Those at even indexes are Convoy's own, and those between them are foreign. */
+/**
+ * The parts of a message. Those at even indexes are Convoy's own text. Those at odd indexes are foreign text, which
+ * comes from a file, a value or an engine and may need redaction.
+ */
 export type Wording = readonly string[];
 
-/** A string is foreign text. */
+/** A message. A plain string counts as foreign text, so all of it may be redacted. */
 export type Message = string | Wording;
 
-/** Marks a text that contains nothing from a file, a value or an engine. */
+/** Marks a text as Convoy's own, so that it is never redacted. It must contain nothing from a file, value or engine. */
 export function own(text: string): Wording {
   return [text];
 }
 
-/** A template tag. An inserted string is foreign, together with the quotes around it. A number must not come from a value. */
+/**
+ * A template tag that builds a {@link Wording}. The literal text is Convoy's own. An inserted string may be redacted,
+ * together with the quotes around it. An inserted number is never redacted, so it must not come from a user's values.
+ */
 export function words(texts: TemplateStringsArray, ...inserted: (Message | number)[]): Wording {
   const parts = [""];
   const append = ([first, ...rest]: Wording): void => {
@@ -23,7 +29,7 @@ export function words(texts: TemplateStringsArray, ...inserted: (Message | numbe
     const next = inserted[i] ?? own("");
     append(typeof next === "number" ? own(`${next}`) : toWording(next));
   }
-  // The redactor is stricter with a quoted text.
+  // Move surrounding quotes into the foreign part, because the redactor is stricter with quoted text.
   for (let i = 1; i < parts.length; i += 2) {
     if (!parts[i - 1]!.endsWith('"') || !parts[i + 1]!.startsWith('"') || parts[i]!.startsWith('"')) continue;
     parts.splice(i - 1, 3, parts[i - 1]!.slice(0, -1), `"${parts[i]}"`, parts[i + 1]!.slice(1));

@@ -35,7 +35,10 @@ export async function commitFiles(parent: string, files: readonly ChangedFile[],
   return (await readGit(["fast-import", "--quiet"], git, { input })).text;
 }
 
-/** Looks up the paths and their directories, without listing the commit. A path that does not exist is "missing". */
+/**
+ * Returns the Git file mode of each path and of its parent directories, without listing the whole commit. The mode of a
+ * path that does not exist is "missing".
+ */
 async function readModes(commit: string, paths: readonly string[], git: GitOptions): Promise<Map<string, string>> {
   const names = [...new Set(paths.flatMap((path) => [...listFolders(path), path]))];
   const input = names.map((name) => `ls ${commit} ${quotePath(name)}\n`).join("");

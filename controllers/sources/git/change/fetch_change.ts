@@ -60,7 +60,8 @@ export async function fetchChange(
       return { commit, merged: await sides.storeMerged({ name: isFixed ? head.name : followed.name, commit }, base) };
     };
     const wasPartial = remote.isPartial;
-    // If the server does not send single files, the repository is fetched again, which loses the commits made here.
+    // If the server refuses to send single files, the repository is fetched again in full. That discards the merge
+    // commit that was created locally, so the merge is then repeated.
     const { commit, merged } = await storeMerge()
       .catch((error) => wasPartial && !remote.isPartial ? storeMerge() : Promise.reject(error));
     const result = {
@@ -83,7 +84,7 @@ export async function fetchChange(
   }
 }
 
-/** Whether it is worth a further request to download only the changed files. */
+/** Whether the artifact is so large that it is worth an extra request to download only the changed files. */
 async function isLarge(artifacts: ArtifactStore, artifact: FetchedArtifact): Promise<boolean> {
   const files = await artifacts.files({ ...artifact, lastUpdateTime: "" }, "");
   return files.length > LARGE.files || files.reduce((sum, { size = 0 }) => sum + size, 0) > LARGE.bytes;

@@ -2,7 +2,10 @@ import { connectionFailure, getHostLimit, UnplannedFetch } from "../../../common
 import { printable, type SourceFailure } from "../../common/mod.ts";
 import { toApiHost } from "../../registry/mod.ts";
 
-/** A denial by the host limit is certain without a connection, so it takes precedence. */
+/**
+ * Returns the failure for an address that a plan does not contact because no source uses it yet. If the limit on
+ * allowed hosts forbids the address anyway, returns that failure instead.
+ */
 export function newAddressFailure(url: string): SourceFailure {
   try {
     getHostLimit()?.checkUrl(url.replace(/(?<=^oci:\/\/)[^/]+/, toApiHost));

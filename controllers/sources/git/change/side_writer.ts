@@ -7,9 +7,12 @@ import { newAddressFailure } from "./new_address.ts";
 
 type NamedCommit = Pick<ResolvedRef, "name" | "commit">;
 
-/** Stores the two sides of a change. It reads only the files that differ from an earlier artifact, if that is possible. */
+/**
+ * Stores the base commit and the merged commit of a planned change as artifacts. Where possible, it reads only the
+ * files that differ from an artifact that is already stored.
+ */
 export class SideWriter {
-  /** The URLs of the base's submodules, once all of its files have been read. */
+  /** The URLs of the base commit's submodules. Unset unless the base commit has been read in full. */
   #submodules: Set<string> | undefined;
 
   constructor(
@@ -19,7 +22,11 @@ export class SideWriter {
     private readonly base: NamedCommit,
   ) {}
 
-  /** @param deployed a stored artifact that was read with the same options @throws SourceFailure */
+  /**
+   * Stores the files of the base commit, and returns the artifact.
+   * @param deployed a stored artifact that was read with the same options. Its unchanged files are reused
+   * @throws SourceFailure
+   */
   async storeBase(deployed: FetchedArtifact | undefined): Promise<FetchedArtifact> {
     const { commit } = this.base;
     const revision = formatRevision(this.base);
@@ -30,7 +37,10 @@ export class SideWriter {
     return { revision, digest: digest ?? await this.#storeWholeBase() };
   }
 
-  /** Contacts only the submodule URLs of the base. @throws SourceFailure */
+  /**
+   * Stores the files of the merged commit, and returns the artifact.
+   * @throws SourceFailure, for example if a submodule has a URL that the base commit does not use
+   */
   async storeMerged(merged: NamedCommit, base: FetchedArtifact): Promise<FetchedArtifact> {
     const revision = formatRevision(merged);
     const digest = await this.#storeChanges(base, merged.commit);
@@ -42,7 +52,10 @@ export class SideWriter {
     return { revision, digest: await this.#storeWhole(merged.commit, checkSubmodule) };
   }
 
-  /** Returns undefined if a submodule may have changed. */
+  /**
+   * Stores a commit by applying its changes to an earlier artifact, and returns the new digest. Returns undefined if a
+   * submodule may have changed, in which case the commit must be read in full.
+   */
   async #storeChanges({ revision, digest }: FetchedArtifact, commit: string): Promise<string | undefined> {
     const changes = await readCommitChanges(this.remote, parseRevision(revision).commit, commit, this.options);
     return changes && await this.artifacts.putEntries(changes.written, { digest, removed: changes.removed });

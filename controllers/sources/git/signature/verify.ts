@@ -121,7 +121,10 @@ function classifyVerifyError(title: string, { stderr }: GitResult, { secret }: P
     const detail = line
       ? `, which Secret ${secret} does not allow (line ${printable(line)})`
       : `, which is not in Secret ${secret}`;
-    return new SourceFailure("SignerUnknown", `${prefix}: it is signed with ${key}${detail}; add it if you trust it`);
+    return new SourceFailure(
+      "SignerUnknown",
+      `${prefix}: it is signed with ${key}${detail}; add the key to that Secret if you trust it`,
+    );
   }
   if (/^\[GNUPG:\] ERRSIG /m.test(stderr)) {
     return new SourceFailure(

@@ -274,7 +274,7 @@ function resolveApiAddress(
   if (!url || !repository) {
     throw new SourceFailure(
       "InvalidURL",
-      "Cannot determine the address of the API: set spec.pullRequests.apiURL and spec.pullRequests.repository",
+      "Cannot determine the address of the API that lists pull requests: set spec.pullRequests.apiURL and spec.pullRequests.repository",
     );
   }
   if (url.origin !== URL.parse(defaults?.apiURL ?? "")?.origin && !hosts.allows(url)) {

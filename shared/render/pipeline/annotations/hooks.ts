@@ -74,7 +74,10 @@ export interface HookSettings {
   isSequential: boolean;
   /** Whether the hook is waited for and can fail, as a Job does. Other hooks succeed when they are applied. */
   runsToCompletion: boolean;
-  /** An existing object is recreated instead of updated. One that runs to completion is recreated regardless. */
+  /**
+   * Whether an existing object is deleted and recreated instead of updated. A hook that runs to completion is always
+   * recreated.
+   */
   deleteBefore: boolean;
   /** The results after which its object is deleted. */
   deleteAfter: readonly ("Succeeded" | "Failed")[];
@@ -104,7 +107,10 @@ function parseHook(object: Unstructured): HookDeclaration | undefined {
   return { annotation, values, triggers: isRegular ? [] : triggers };
 }
 
-/** Helm waits only for Jobs and Pods, and charts rely on that. */
+/**
+ * Whether a rollout waits for the hook to finish. That is so for Jobs, Pods and custom kinds that run to completion. A
+ * Helm hook of a custom kind is not awaited, because Helm does not wait for it and charts rely on that.
+ */
 function isAwaited(object: Unstructured, tool: string): boolean {
   const { group, kind } = getGroupVersionKind(object);
   return runsToCompletion({ group, kind }) || (tool !== HELM && isFiniteCustomKind(group, kind));
@@ -157,7 +163,7 @@ export function selectManagedObjects(objects: readonly Unstructured[]): readonly
 
 /**
  * Returns the phases in which the hook runs for this action.
- * @param argoHooks the hooks for which installs and upgrades are the same, as in Argo CD
+ * @param argoHooks selects the hooks that follow Argo CD's rule, by which install and upgrade hooks run in both cases
  */
 export function hookPhases(object: Unstructured, action: RolloutAction, argoHooks?: ArgoHooks): HookPhase[] {
   const triggers = parseHook(object)?.triggers ?? [];
@@ -173,7 +179,7 @@ export function nameHookPhase(object: Unstructured, phase: HookPhase): string {
   return values.filter((value) => TRIGGERS[annotation]![value]?.[0] === phase).join(",") || phase;
 }
 
-/** Whether it is a hook that Helm would create in an install, and never update. */
+/** Whether the object is a hook that runs in an install but not in an upgrade, so that Helm never updates it. */
 export function isInstallOnlyHook(object: Unstructured): boolean {
   return hookPhases(object, "Install").length > 0 && hookPhases(object, "Upgrade").length === 0;
 }
@@ -282,7 +288,7 @@ export function describeHook(object: Unstructured): string | undefined {
   return `is a hook: ${texts.join(", ")}${weight === 0 ? "" : `, weight ${weight}`}`;
 }
 
-/** Whether this is a Job, a Pod, or the record of another hook that is waited for. */
+/** Whether a hook runs to completion: it is a Job or a Pod, or its record is marked as `awaited`. */
 export function runsToCompletion({ group, kind, awaited }: Pick<HookRecord, "group" | "kind" | "awaited">): boolean {
   return (group === "batch" && kind === "Job") || (!group && kind === "Pod") || awaited === true;
 }

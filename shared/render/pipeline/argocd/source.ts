@@ -37,7 +37,10 @@ export async function resolveSource(
   for (const file of await readFiles(names.flatMap((name) => files.file(posix.join(path, name)) ?? []))) {
     const lookUp = (name: string): string => {
       if (variables.has(name) || !/^ARGOCD_APP_(PROJECT|REVISION|SOURCE)/.test(name)) return variables.get(name) ?? "";
-      throw createFileError(file.path, `Convoy does not set $${name} in this file: write its value instead`);
+      throw createFileError(
+        file.path,
+        `Convoy does not set $${name} in this file: replace the variable with its value`,
+      );
     };
     applyOverrideFile(
       source,

@@ -6,7 +6,7 @@ export interface RenderProblem {
   line: number;
   column: number;
   message: string;
-  /** The parts of the message, if it has text of Convoy's own, which is not redacted. */
+  /** The message, split into Convoy's own text and text that may need redaction. If unset, all of it may. */
   wording?: Wording;
 }
 
@@ -22,7 +22,7 @@ export function createProblem(file: string, line: number, message: Message): Ren
   };
 }
 
-/** Redacts the foreign parts of the message. */
+/** Redacts the parts of the problem's message that come from files, values or engines, and not Convoy's own text. */
 export function redactProblem(problem: RenderProblem, redact: (text: string) => string): RenderProblem {
   const { message, wording } = problem;
   if (wording?.join("") !== message) return { ...problem, message: redact(message) };

@@ -81,7 +81,7 @@ export function isTemplateSyntaxError(message: string): boolean {
   return /^[\w ]+: Chart\.yaml: parse error at /.test(message);
 }
 
-/** Whether a template has failed while it ran, which other values may avoid. */
+/** Whether the message says that a template failed during execution. Other values may avoid such an error. */
 export function isTemplateRunError(message: string): boolean {
   return /\bexecuting "[^"]+" at <|\bexecution error at \(/.test(message);
 }
@@ -96,7 +96,7 @@ export function isChartError(error: unknown): boolean {
 
 const INVALID_SCHEMA = /of chart \S+ (unexpected EOF|EOF|invalid character)|not valid against metaschema/;
 
-/** Whether a values schema refers to a part of a remote one. */
+/** Whether Helm failed because a `$ref` in a values schema points to a fragment (`#...`) of a remote schema. */
 export function isRemoteFragmentError(error: unknown): boolean {
   return error instanceof EngineError &&
     /^the values do not match .*\b(json-pointer|anchor) in "https?:[^"]*" not found/.test(error.message);

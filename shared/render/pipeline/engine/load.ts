@@ -14,7 +14,10 @@ export function readBinary(): Compressed {
   return readCompressed(ENGINES_ASSET);
 }
 
-/** Returns the initial memory of a worker. It is not part of the binary, where V8 would retain it. */
+/**
+ * Reads the initial WebAssembly memory of a worker. It is a separate file, because V8 would keep a copy of it if it
+ * were part of the binary.
+ */
 export function readMemory(): Compressed {
   return readCompressed(MEMORY_ASSET);
 }

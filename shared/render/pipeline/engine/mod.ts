@@ -36,8 +36,8 @@ export * from "./failure.ts";
 const MAX_RSA_KEYS = 16;
 const MIB = 2 ** 20;
 /**
- * `buildMetadata: [managedByLabel]` takes its version from Kustomize's executable. The library has none, and writes a
- * value that no cluster accepts.
+ * The label that the Kustomize library writes for `buildMetadata: [managedByLabel]`. Unlike the executable, the library
+ * has no version, and "(devel)" is invalid in a label value, so it is replaced with `VERSIONED_LABEL`.
  */
 const UNVERSIONED_LABEL = '"app.kubernetes.io/managed-by":"kustomize-(devel)"';
 const VERSIONED_LABEL = '"app.kubernetes.io/managed-by":"kustomize-v5.8.3"';
@@ -51,7 +51,11 @@ export interface EngineOptions {
   outputBytes?: number;
   /** Whether one worker stays running after the first job, so that a later one need not wait for its start. @default false */
   keepsWorker?: boolean | undefined;
-  /** Whether to spend 15 MiB so that the first large job need not replace the worker. @default false */
+  /**
+   * Whether the first worker starts with the settings for large jobs. That costs 15 MiB, but the worker need not be
+   * replaced when the first large job arrives.
+   * @default false
+   */
   expectsLargeJobs?: boolean;
   /** Whether the first worker starts before its first job. @default false */
   startsNow?: boolean;

@@ -36,7 +36,7 @@ interface PoolOptions {
   hasSpareCores: boolean;
   /** Whether the last worker stays when it is idle, and is replaced if it has ended. */
   keepsWorker?: boolean;
-  /** Whether the first worker has the settings for large jobs, so that the first of these need not replace it. */
+  /** Whether the first worker starts with the settings for large jobs, so that it need not be replaced for one. */
   expectsLargeJobs?: boolean;
   /** Times idle workers, waiting jobs and the checks of CPU time. */
   clock: Clock;
@@ -142,7 +142,10 @@ export class EnginePool {
     }
   }
 
-  /** Starts a worker for a later job, unless there is one. If that fails, the job tries again and reports the error. */
+  /**
+   * Starts a worker ahead of the first job, unless a worker exists. A failure is ignored here, because the job starts a
+   * worker again and reports the error.
+   */
   async startIdleWorker(): Promise<void> {
     if (this.#all.size > 0 || this.#starting) return;
     const worker = await this.#take(this.options.clock.monotonic()).catch(() => undefined);

@@ -1,4 +1,8 @@
-/** Lets a `$ref` into a remote schema allow any value. The engine replaces that schema by `true`, which has no parts. @module */
+/**
+ * Rewrites a chart's values schemas so that a `$ref` to a fragment of a remote schema allows any value. The engine
+ * replaces each remote schema with `true`, in which a fragment such as `#/definitions/x` cannot be resolved.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
 import { unlessRejected } from "../../../base/errors/mod.ts";
@@ -7,7 +11,7 @@ import type { EngineFile } from "./contract.ts";
 
 const SCHEMA = "values.schema.json";
 
-/** Returns the files without the fragments of such references. */
+/** Returns the files with the fragment (`#...`) removed from each `$ref` to a remote schema, also in subcharts. */
 export async function removeFragments(files: readonly EngineFile[]): Promise<EngineFile[]> {
   const edited: EngineFile[] = [];
   for (const { path, data } of files) edited.push({ path, data: await editFile(path, data) });
@@ -19,7 +23,10 @@ async function editFile(path: string, data: Uint8Array): Promise<Uint8Array> {
   return /(^|\/)charts\/[^/]+\.tgz$/.test(path) && await unlessRejected(ArtifactError, editArchive(data)) || data;
 }
 
-/** A reference can be relative to an `$id`, so only the last part of an address tells the embedded schemas apart. */
+/**
+ * Removes the fragment from each `$ref` to a schema that is not embedded in this file. A reference can be relative to
+ * an `$id`, so embedded schemas are recognized by the last segment of their URL.
+ */
 function editSchema(text: string): string {
   const embedded = new Set([...text.matchAll(/"\$?id"\s*:\s*"([^"#]+)/g)].map(([, id]) => posix.basename(id!)));
   return text.replace(

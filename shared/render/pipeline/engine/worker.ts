@@ -45,7 +45,10 @@ interface Program {
   run(): bigint;
 }
 
-/** The chunk size exceeds the size of both files, because joining several chunks would double the memory. */
+/**
+ * The chunk size for decompression. The binary and the initial memory each fit in one chunk, because joining several
+ * chunks would double the memory use.
+ */
 const CHUNK_BYTES = 2 ** 25;
 
 const port = parentPort as {
@@ -71,7 +74,7 @@ function allowInterruption(): Promise<void> {
   });
 }
 
-/** Detaching frees a buffer without waiting for a garbage collection. */
+/** Frees a buffer at once by detaching it, instead of waiting for a garbage collection. */
 function free(buffer: ArrayBuffer): void {
   buffer.transfer(0);
 }
@@ -84,7 +87,7 @@ function decompress({ buffer, byteOffset, length }: Compressed): Uint8Array<Arra
 
 function compile(binary: Compressed): Promise<WebAssembly.Module> {
   const content = decompress(binary);
-  // V8 copies the binary, and validates it on other threads.
+  // V8 copies the binary before it validates it on other threads, so the buffer can be freed at once.
   const compiling = WebAssembly.compile(content);
   free(content.buffer);
   return compiling;

@@ -14,9 +14,12 @@ import { cleanPath, findFiles, ListedFiles, type SourceFiles } from "./source_fi
 
 type FileStore = Pick<ArtifactStore, "files" | "index">;
 
-/** The paths that were passed to each method of {@link SourceFiles}. Sets would need several times the memory. */
+/**
+ * The paths that were passed to each method of {@link SourceFiles}. They are arrays, because `Set` objects would need
+ * several times the memory.
+ */
 interface Reads extends Record<keyof SourceFiles, readonly string[]> {
-  /** The listings of which only some files count. */
+  /** The directories that were listed with a filter. The result depends only on the files that the filter accepts. */
   filtered?: readonly [folder: string, filter: FileFilter][];
 }
 
@@ -57,7 +60,10 @@ async function indexArtifact(artifacts: FileStore, artifact: ArtifactRef): Promi
 export class ReadCache<T> {
   /** By artifact and key. */
   readonly #results: LRUCache<string, Promise<ReadResult<T>>>;
-  /** Each key's last result and the files that it read. Another artifact reuses it if those files are unchanged. */
+  /**
+   * The last result for each key, and the files that were read to compute it. The result is reused for another artifact
+   * if those files are the same there.
+   */
   readonly #latest = new LRUCache<string, { reads: Reads; result: ReadResult<T> }>({ maxSize: MAX_PATHS });
 
   constructor(private readonly artifacts: FileStore, clock: Clock = systemClock) {
@@ -89,7 +95,8 @@ export class ReadCache<T> {
     const latest = this.#latest.get(key);
     if (latest && await digestReads(files, latest.reads) === latest.result.digest) return latest.result;
     const { value, reads: { filtered = [], ...others } } = await recordReads(files, compute);
-    // Releases store this digest, so it always covers the whole of a listed directory.
+    // Ignore the filters, and hash each listed directory in full. Releases store this digest, so it must not depend on
+    // a filter.
     const reads = { ...others, listFiles: [...new Set([...others.listFiles, ...filtered.map(([folder]) => folder)])] };
     const result = { value, digest: await digestReads(files, reads), paths: listReadPaths(files, reads) };
     this.#latest.set(key, { reads, result }, { size: 10 + reads.file.length + reads.isFolder.length });
@@ -156,7 +163,7 @@ async function digestReads(files: SourceFiles & Pick<ArtifactIndex, "identity">,
     let text = JSON.stringify([request, found.length]);
     for (const file of found) {
       text += JSON.stringify([file.path, file.linkedAt, file.digest ?? sha256(await file.read())]);
-      // A call costs more than hashing one file's line.
+      // Hash the text in batches, because a call of `update` costs more than hashing one file's entry.
       if (text.length < 16_384) continue;
       hash.update(text);
       text = "";

@@ -15,19 +15,22 @@ export interface SourceFiles {
   isFolder(path: string): boolean;
   /**
    * Lists the files under a directory recursively. For a file path, returns only that file.
-   * @param hint allows omitting the files that it rejects. Use {@link findFiles} to pass one
+   * @param hint a filter that the implementation may apply or ignore. Use {@link findFiles} to filter reliably
    */
   listFiles(path: string, hint?: FileFilter): ManifestFile[];
 }
 
-/** Lists some of the files under a directory. An artifact does not create objects for the others. */
+/**
+ * Lists the files under a directory that `filter` accepts. For an artifact, this is cheaper than filtering the full
+ * list, because no objects are created for the other files.
+ */
 export function findFiles(files: SourceFiles, folder: string, filter: FileFilter): ManifestFile[] {
   return files.listFiles(folder, filter).filter(({ path, digest }) => filter(path, digest));
 }
 
 /** Lists the files of a directory without those of its subdirectories. */
 export function listOwnFiles(files: SourceFiles, folder: string): ManifestFile[] {
-  // A recorded read keeps the filter, so it must not refer to `files`.
+  // The read cache retains this filter. It must not capture `files`, or they would stay in memory too.
   return findFiles(files, folder, (path) => !path.includes("/", folder.length + 1));
 }
 

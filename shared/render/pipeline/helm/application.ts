@@ -31,7 +31,7 @@ interface ApplicationQuery {
 const MAX_RECORD_BYTES = 64 * 2 ** 20;
 
 export interface Installation {
-  /** The newest revision, whatever its status. It is 1 if no tool recorded one. */
+  /** The number of the newest Helm revision, whatever its status. It is 1 if no tool recorded one. */
   revision: number;
   /** Helm's record of that revision, if it can be read. */
   record?: JsonObject | undefined;
@@ -43,8 +43,9 @@ interface HelmRecord extends Installation {
 }
 
 /**
- * Returns undefined if the application is not installed. Helm's record counts only while some of its objects exist,
- * because it outlives an application that Convoy took over and removed.
+ * Finds an existing installation of the application on the cluster, or returns undefined if there is none. Helm's
+ * release record proves an installation only while some of its objects exist, because the record remains after Convoy
+ * has taken an application over and removed it.
  *
  * @throws RenderError if the cluster cannot be read
  */
@@ -88,7 +89,10 @@ function selectProbes(objects: readonly Unstructured[]): Unstructured[] {
   return probes.sort((a, b) => Number(isWorkload(b)) - Number(isWorkload(a)));
 }
 
-/** An uninstall can leave a Secret with the claim of a workload. */
+/**
+ * Removes the Secrets from the probes if these include a workload. A Secret then proves no installation, because an
+ * uninstall can leave it behind together with the workload's PersistentVolumeClaim.
+ */
 function withoutSecrets(probes: Unstructured[]): Unstructured[] {
   return probes.some(isWorkload) ? probes.filter(({ kind }) => kind !== "Secret") : probes;
 }
@@ -184,7 +188,7 @@ export async function readNewestHelmRelease(
   return newest && decodeRelease(newest.secret);
 }
 
-/** Returns the newest record first. */
+/** Lists the Secrets that hold Helm's records of a release, newest first. The list is empty if access is denied. */
 async function listHelmRecords(
   reader: TargetReader,
   namespace: string,

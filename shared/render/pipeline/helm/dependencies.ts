@@ -14,7 +14,7 @@ const LOCAL_PREFIX = "file://";
 interface ChartDependencies {
   /** The unvalidated entries of `dependencies`. */
   declared: JsonObject[];
-  /** The path of the file that declares them. */
+  /** The path of the file that declares the dependencies: `Chart.yaml` or `requirements.yaml`. */
   file: string;
   /** Returns the directories and archives in charts/ that hold the named chart. */
   listCopies(name: string): Subchart[];
@@ -58,14 +58,20 @@ export async function readDependencies(files: SourceFiles, folder: string): Prom
   return { declared, file, listCopies };
 }
 
-/** Matches NAME.tgz and NAME-VERSION.tgz. The version is parsed so that redis-cluster-1.0.0.tgz does not match redis. */
+/**
+ * Returns the version in the file name NAME-VERSION.tgz, "" for NAME.tgz, and undefined for any other name. The version
+ * must be valid, so that redis-cluster-1.0.0.tgz does not match the chart redis.
+ */
 function parseArchiveVersion(file: string, name: string): string | undefined {
   if (!file.endsWith(".tgz") || !file.startsWith(name)) return undefined;
   const rest = file.slice(name.length, -".tgz".length);
   return rest === "" || (rest.startsWith("-") && parseVersion(rest.slice(1))) ? rest.slice(1) : undefined;
 }
 
-/** Returns the directory of a `file://` dependency, or undefined if it is none or is outside the source. */
+/**
+ * Returns the directory of a `file://` dependency. Returns undefined for any other dependency, and for a path outside
+ * the source.
+ */
 export function resolveLocalDependency(folder: string, dependency: JsonObject): string | undefined {
   const repository = scalarToString(dependency["repository"]);
   return repository.startsWith(LOCAL_PREFIX) ? resolvePath(folder, repository.slice(LOCAL_PREFIX.length)) : undefined;

@@ -39,7 +39,10 @@ export class GeneratedTexts {
     }
   }
 
-  /** Returns the earlier value of a generator's result, if a field has revealed it. */
+  /**
+   * Returns the earlier value that corresponds to a newly generated one, such as the deployed password for a new random
+   * one. Returns undefined if no field has shown what that value was.
+   */
   recall(value: JsonValue): JsonValue | undefined {
     if (typeof value !== "string") return undefined;
     const encoded = this.#earlier.get(encode(value));
@@ -48,7 +51,10 @@ export class GeneratedTexts {
       (encoded && Buffer.from(encoded, "base64").toString());
   }
 
-  /** Replaces generated values with their earlier values. `isComplete` is false if some may have one that was not found. */
+  /**
+   * Replaces the generated values in a text with their earlier values. `isComplete` is false if a value was not
+   * replaced although `earlierText` may contain an earlier one.
+   */
   restore(text: string, earlierText: string | undefined): { text: string; isComplete: boolean } {
     const parts = this.split(text);
     const restored = parts.map((part, at) => {
@@ -61,7 +67,8 @@ export class GeneratedTexts {
       earlierText!.match(new RegExp(`[\\w+/-]{${part.replace(/=+$/, "").length},}`, "g"))?.some((word) =>
         !result.includes(word)
       ) ?? false;
-    // A file can gain a value. One with special characters cannot be told from the text around it.
+    // A value counts as newly added to a multi-line file if no word of the earlier text could be its earlier value.
+    // That test cannot work for a value with special characters, which looks like the text around it.
     const isNew = (part: string): boolean =>
       earlierText?.includes("\n") === true && /^[\w+/=-]+$/.test(part) && !hasCandidate(part);
     const isComplete = restored.every((part, at) => part !== undefined || isNew(parts[at]!));
@@ -69,13 +76,16 @@ export class GeneratedTexts {
   }
 }
 
-/** Returns the words in which two renders of a text differ. They come from generated values that a template has transformed. */
+/**
+ * Returns the pairs of words that differ between two renders of a text. Such words are generated values that a template
+ * has transformed.
+ */
 export function findGeneratedWords(first: string, second: string): [first: GeneratedValue, second: GeneratedValue][] {
   const [a = [], b = []] = [first, second].map((text) => text.match(/[\w+/-]+/g) ?? []);
   if (a.length !== b.length) return [];
   return a.flatMap((word, at) => {
     if (word === b[at]) return [];
-    // Both can start or end with the same fixed text, as in a path.
+    // Strip a prefix and a suffix that both words share, such as the fixed parts of a path.
     const [, , value = word, , other = b[at]!] = word.length > MAX_TRIMMED_LENGTH
       ? []
       : /^(.{2,}[/_-]|)(.*?)([/_-].{2,}|) \1(.*)\3$/.exec(`${word} ${b[at]}`) ?? [];

@@ -1,4 +1,8 @@
-/** By Argo CD's rules, upgrades apply the install hooks too. That must not renew what those hooks have generated. @module */
+/**
+ * Finds the generated values of Helm install hooks that an upgrade must keep. Under Argo CD's rules, an upgrade applies
+ * the install hooks again, which would otherwise replace values such as their certificates.
+ * @module
+ */
 import { X509Certificate } from "node:crypto";
 import { isObject, stringifyJson } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
@@ -19,8 +23,9 @@ export async function selectUpdatedHooks({ objects }: Sample, earlier: EarlierOb
 }
 
 /**
- * Selects the values that an upgrade would renew, and that are in the hooks or in their checksums. It adds the other
- * certificates of the same authority, because a renewed `caBundle` would not match a certificate that stays.
+ * Selects the generated values that an upgrade would normally renew, but that appear in the hooks or in the input of
+ * their checksums. It also selects the other certificates of the same certificate authority, because a renewed
+ * `caBundle` would not match a certificate that is kept.
  */
 export function selectHookValues(hooks: readonly Unstructured[], { generated, checksums }: Sample): GeneratedValue[] {
   const text = [
@@ -37,7 +42,7 @@ export function selectHookValues(hooks: readonly Unstructured[], { generated, ch
   return [...selected];
 }
 
-/** Whether the value is a certificate, and the other one is its key or its issuer. */
+/** Whether the first value is a certificate, and the second is its private key or its issuer's certificate. */
 function dependsOn({ value }: GeneratedValue, { value: other }: GeneratedValue): boolean {
   if (!isObject(value)) return false;
   if (!isObject(other)) return value.Key === other;

@@ -18,8 +18,8 @@ export interface Sample extends Pick<HelmOutput, "generated" | "checksums"> {
 }
 
 /**
- * Returns the earlier version of an object, from a Render or from the cluster. A Secret can have `lastData`, in base64, with
- * values that take precedence over those of this version.
+ * Returns the earlier version of an object, from a Render or from the cluster. A Secret may have the extra field
+ * `lastData`, whose base64 values take precedence over its `data`.
  */
 export type EarlierObject = (object: Unstructured) => Promise<Unstructured | undefined>;
 
@@ -34,11 +34,11 @@ interface GeneratedField {
 }
 
 interface KeepOptions {
-  /** Keeps only the values in Secrets, with their copies and checksums. */
+  /** Whether to keep only the generated values in Secrets, their copies in other objects, and their checksums. */
   isLimitedToSecrets?: boolean;
-  /** Selects further fields to keep in spite of that. */
+  /** Selects further fields to keep when `isLimitedToSecrets` is set. */
   isAlsoKept?(object: Unstructured, value: JsonValue): boolean;
-  /** Repeats the first sample with other results of its generators. */
+  /** Renders the first sample again, with each generator call such as `randAlphaNum` returning what `replace` gives. */
   replay?(replace: (generated: GeneratedValue) => JsonValue): Promise<readonly Unstructured[] | undefined>;
 }
 
@@ -93,7 +93,8 @@ export async function keepGenerated(
   for (const { value, earlier } of kept) {
     if (typeof value === "string" && typeof earlier === "string") texts.learn(value, earlier);
   }
-  // Only the templates know what else they derive from a preserved value, such as a hash or a nested encoding.
+  // Render the chart again with the preserved values, because only its templates know what else they derive from them,
+  // such as a hash or a nested encoding.
   const isReplayed = (fresh.length > 0 || objects.some((object) => !findSecond(object))) &&
     first.generated.some(({ value }) => texts.recall(value) !== undefined);
   const findReplayed = createCounterpartFinder(
@@ -113,7 +114,8 @@ export async function keepGenerated(
   const readEarlier: EarlierObject = async (object) => earlier.get(object) ?? await findEarlier(object);
   for (const field of kept) await updateChecksum(field, findInput, findCovered, readEarlier);
   return {
-    // An object with a generated name has no earlier version, but can contain a preserved value.
+    // An object with a generated name has no earlier version, but can contain a preserved value. Take it from the
+    // render that used the preserved values.
     objects: objects.map((object) => !findSecond(object) && findReplayed(object) || object),
     frozen,
     keys: secrets.map(({ object, path: [, key], value, earlier }) => ({
@@ -127,8 +129,9 @@ export async function keepGenerated(
 }
 
 /**
- * Restores the deployed checksums of Secrets that the chart looks up, if their data is the same. An install hashes other
- * generated values than it deploys, so the first upgrade would otherwise restart their readers.
+ * Restores the deployed checksums of the Secrets that the chart reads with `lookup`, if their data is unchanged. During
+ * an install, a chart generates one password for the Secret and another when it computes the checksum. The first
+ * upgrade would correct the checksum, and so needlessly restart the workloads that read the Secret.
  *
  * @param renderInstall renders the chart as if those Secrets were missing
  */
@@ -170,13 +173,16 @@ function isConfig({ kind }: Unstructured): boolean {
   return kind === "Secret" || kind === "ConfigMap";
 }
 
-/** The result of `htpasswd` starts with a user's name. */
+/** Whether the new and the earlier value are `htpasswd` results (`USER:HASH`) for different users. */
 function isOfOtherUser({ value, earlier }: GeneratedField): boolean {
   const [user, earlierUser] = [value, earlier].map((text) => /^([^:\n]*):\$2a\$\S+$/.exec(`${text}`)?.[1]);
   return user !== undefined && earlierUser !== undefined && user !== earlierUser;
 }
 
-/** Indexes the generated values of both samples, and what the templates have made of them in Secrets. */
+/**
+ * Returns an index of the generated values for each sample. The indexes include the words in Secrets that the templates
+ * have derived from those values.
+ */
 function indexTexts(
   first: Sample,
   second: Sample,
@@ -202,8 +208,9 @@ function selectFixed(parts: readonly string[]): string[] {
 }
 
 /**
- * Returns a test for the checksum of a Secret. A chart hashes a separate render of the Secret, which shares no value with
- * it. The hash of a value from another kind of call, such as `randAlphaNum 5`, is meant to change.
+ * Returns a function that tells whether a field is the checksum of a Secret. The values cannot simply be compared,
+ * because a chart renders the Secret a second time to hash it, with other random values. A hash of a time, or of a
+ * generator call that no Secret uses, such as `randAlphaNum 5`, does not count: it is meant to change.
  */
 function createChecksumTest(
   generated: readonly GeneratedValue[],

@@ -1,4 +1,7 @@
-/** Finds the last generated values of a Secret that a commit has removed or replaced. @module */
+/**
+ * Recovers the generated values of a Secret, such as a password, after a commit has removed or replaced them.
+ * @module
+ */
 import type { Release, RenderRow } from "../../../api/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { isSecret } from "../../../masking/mod.ts";
@@ -20,21 +23,24 @@ export interface ValueSources {
   /** The Renders to search, oldest first. */
   rows: readonly RenderRow[];
   load(renderRef: string): Promise<Content | undefined>;
-  /** If unset, the cluster is not searched. */
+  /** Reads the cluster. If unset, only the Renders are searched. */
   reader?: TargetReader | undefined;
 }
 
-/** Returns the name of the Secret in which the cluster keeps the generated keys that were removed from this one. */
+/** Returns the name of the backup Secret that holds the generated keys that were removed from the Secret `name`. */
 export function getRemovedKeysName(name: string): string {
   return name.slice(0, MAX_NAME_LENGTH - REMOVED_KEYS_SUFFIX.length).replace(/[.-]+$/, "") + REMOVED_KEYS_SUFFIX;
 }
 
-/** Returns `namespace/name`, which stays the same if the Secret becomes a hook. */
+/** Returns the Secret's `namespace/name`. This key stays the same if the Secret becomes a hook. */
 export function locateSecret({ spec }: Release, { metadata: { namespace, name } }: Unstructured): string {
   return `${namespace || spec.render.targetNamespace || "default"}/${name}`;
 }
 
-/** Returns the generated values of a rendered Secret, in base64. If a chart that is not pure has no record, each counts. */
+/**
+ * Returns the generated values of a rendered Secret, in base64. If the Render does not record which keys are generated,
+ * all keys count, unless its inputs show that the chart is deterministic (`pure`).
+ */
 export function selectGeneratedData(
   secret: Unstructured,
   render: Content,
@@ -53,8 +59,9 @@ export function selectVersions(release: Release, secret: Unstructured, render: C
 }
 
 /**
- * Returns the values in base64: those that the cluster has kept, and otherwise those of the newest Render that has them.
- * @param keys ends the search once these are found
+ * Returns the last generated values of a Secret, in base64. Each comes from the backup Secret on the cluster (see
+ * {@link getRemovedKeysName}), or else from the newest Render that has it.
+ * @param keys the keys that are needed. The search ends once all of them are found
  * @throws RenderError if the cluster cannot be read
  */
 export async function findLastValues(
@@ -65,7 +72,8 @@ export async function findLastValues(
   if (keys?.length === 0) return new Map();
   const name = getRemovedKeysName(secret.metadata.name);
   const result = await reader?.readLive({ ...secret, metadata: { ...secret.metadata, name } });
-  // An account that is limited to certain names cannot have written it either.
+  // Treat a forbidden read as a missing backup Secret. An account that is limited to certain names cannot have written
+  // that Secret either.
   const isReadable = result && !(result.state === "Failed" && result.isForbidden);
   let values = secretData(isReadable ? requireRead(result, `read Secret "${name}"`) : undefined);
   for (const row of rows.toReversed()) {
@@ -79,8 +87,9 @@ export async function findLastValues(
 }
 
 /**
- * Returns the generated values, in base64, that the live Secret has lost to values from the chart's inputs. Once a rollout
- * has succeeded with those, the data may need them instead, so they stay.
+ * Returns the generated values, in base64, that were overwritten in the live Secret by values from the chart's inputs.
+ * Only overwrites since the last successful rollout count. After a rollout has succeeded with a supplied password, the
+ * application's data may depend on it, so the generated one is not restored.
  */
 export async function findReplacedValues(
   live: Unstructured,

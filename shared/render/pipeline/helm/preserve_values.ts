@@ -16,8 +16,11 @@ import {
 import { saltsInput, selectRenewed } from "./renewed_values.ts";
 
 /**
+ * Which generated values a render keeps from the earlier objects:
+ * - `All`: all of them.
  * - `Secrets`: the values in Secrets, with their copies and checksums, except for those of {@link selectRenewed}.
- * - `AllIfValid`: all values, if each has an earlier one that is known to suit the chart's inputs. Otherwise like `Secrets`.
+ * - `AllIfValid`: all values, if each has an earlier one that is known to suit the chart's inputs. Otherwise the same
+ *   as `Secrets`.
  */
 export type KeptValues = "All" | "Secrets" | "AllIfValid";
 
@@ -26,19 +29,26 @@ interface Options {
   keeps: KeptValues;
   /** The value of `helm.keepGenerated`, which decides what later upgrades keep. */
   setting: boolean | undefined;
-  /** Whether upgrades apply the install hooks, which then keep all their values. */
+  /** Whether upgrades apply the install hooks again, as in Argo CD. If so, those hooks keep all generated values. */
   updatesInstallHooks: boolean;
-  /** Renders again. `select` receives the first sample's values, and returns those that the generators return again. */
+  /**
+   * Renders the chart again. `select` receives the generated values of the first render, and returns those to reuse.
+   * The other values are generated anew.
+   */
   render(select?: (generated: readonly GeneratedValue[]) => GeneratedValue[]): Promise<Sample>;
 }
 
-/** Returns the objects of the sample with their earlier values, and the keys of Secrets that later upgrades keep. */
+/**
+ * Replaces the generated values in a render of a chart with their earlier values. Returns the resulting objects, and
+ * the keys of Secrets that later upgrades keep.
+ */
 export async function preserveValues(first: Sample, options: Options): Promise<Preserved> {
   const { earlier, keeps, setting, render } = options;
   const isLimitedToSecrets = keeps === "Secrets";
   const hooks = isLimitedToSecrets && options.updatesInstallHooks ? await selectUpdatedHooks(first, earlier) : [];
   const hookValues = hooks.length > 0 ? selectHookValues(hooks, first) : [];
-  // A value that is equal in both samples is not preserved.
+  // Only values that differ between the two samples are preserved. To have a value renewed, repeat it in the second
+  // sample.
   const second = isLimitedToSecrets ? await repeatRenewed(first, hooks, hookValues, render) : await render();
   const findHook = createCounterpartFinder(hooks);
   const hookTexts = new GeneratedTexts(hookValues);
@@ -48,7 +58,7 @@ export async function preserveValues(first: Sample, options: Options): Promise<P
     replay: (replace) =>
       render((generated) => generated.map((one) => ({ ...one, value: replace(one) }))).then(
         ({ objects }) => objects,
-        // A template may reject a rotated value.
+        // The replay may fail, because a template can reject a value that was rotated on the cluster. Go on without it.
         (error) =>
           error instanceof RenderError && !(error.cause instanceof EngineFailure) ? undefined : Promise.reject(error),
       ),
@@ -63,7 +73,10 @@ export async function preserveValues(first: Sample, options: Options): Promise<P
   return { ...preserved, keys };
 }
 
-/** Renders a sample that has the same renewed values as the first, except for those of the hooks. */
+/**
+ * Renders the second sample. It repeats the first sample's values that an upgrade renews, such as certificates, so that
+ * they are not preserved. The values of `hooks` are generated anew, so that they are preserved.
+ */
 async function repeatRenewed(
   first: Sample,
   hooks: readonly Unstructured[],
@@ -72,11 +85,13 @@ async function repeatRenewed(
 ): Promise<Sample> {
   if (hooks.length === 0 || selectRenewed(first.generated).length === 0) return await render(selectRenewed);
   const fresh = await render();
-  // Identical calls get their results in order, so a hook's value cannot simply be left out.
+  // Replace each value of a hook with a fresh one. Identical generator calls get their results in order, so omitting a
+  // value would shift the later ones.
   const replace = (one: GeneratedValue): GeneratedValue =>
     hookValues.includes(one) && fresh.generated[first.generated.indexOf(one)] || one;
   const sample = await render((generated) => selectRenewed(generated).map(replace));
-  // A hook can also have a value in a form that cannot be located, such as a formatted time.
+  // Take the hooks themselves from the fresh render, because they can contain a generated value in a form that cannot
+  // be recognized, such as a formatted time.
   const findHook = createCounterpartFinder(hooks);
   const findFresh = createCounterpartFinder(fresh.objects.filter(findHook));
   const objects = sample.objects.map((object) => findFresh(object) ?? object);

@@ -7,7 +7,10 @@ const TIME = /^(now|ago) /;
 const SALTED = /^(bcrypt|htpasswd|encryptAES) /;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** A certificate expires, and the text behind a salted hash may have changed. */
+/**
+ * Selects the generated values that an upgrade renews: certificates with their keys, times and salted hashes. A
+ * certificate would otherwise expire, and the password behind a salted hash may have changed.
+ */
 export function selectRenewed(generated: readonly GeneratedValue[]): GeneratedValue[] {
   const keys = new Set(generated.flatMap(({ value }) => isObject(value) ? [value.Key] : []));
   return generated.filter(({ call, value }) =>
@@ -15,7 +18,10 @@ export function selectRenewed(generated: readonly GeneratedValue[]): GeneratedVa
   );
 }
 
-/** Whether two renders have salted the same text. That is then an input of the chart, and not a generated password. */
+/**
+ * Whether both renders passed the same text to a salting function such as `bcrypt`. If so, the text comes from the
+ * chart's inputs, and is not a generated password.
+ */
 export function saltsInput(first: readonly GeneratedValue[], second: readonly GeneratedValue[]): boolean {
   const calls = new Set(second.map(({ call }) => call));
   return first.some(({ call }) => SALTED.test(call) && calls.has(call));

@@ -38,9 +38,9 @@ export function findIgnoredSettings(settings: Settings, collected: CollectedFile
       // The output of any renderer can have Helm's test hooks.
       if (field === "runTests") continue;
       if (isForAnyType && (field === "upgradeCRDs" || field === "keepGenerated")) continue;
-      // Up to version 0.5.0, `convoy create` has set both without seeing the files.
+      // Do not warn about this pair: up to version 0.5.0, `convoy create` set both, whatever the source's type.
       if (field === "keepGenerated" && settings.restartOnConfigChange) continue;
-      // An Application gets it in case its kustomization has charts.
+      // A converted Argo CD Application gets `keepGenerated` in case its kustomization has charts, so do not warn.
       if (field === "keepGenerated" && settings.argocd) continue;
       // Generated values are also preserved for the charts of a kustomization.
       if (field === "keepGenerated" && built?.files.some(isChartFile)) continue;
@@ -111,7 +111,10 @@ function coversAnyType({ type = "Auto", jsonnet, helm, argocd }: Settings): bool
   return type === "Auto" && Boolean(argocd || (jsonnet && helm?.upgradeCRDs && helm.keepGenerated));
 }
 
-/** @param field is not redacted, because readers of the message can read the spec */
+/**
+ * Returns a warning that a field of `spec.render` has no effect.
+ * @param field the field's path. It is not redacted, because anyone who can read the warning can read the spec
+ */
 export function createNote(field: string, cause: Wording, fix = "remove it"): RenderProblem {
   return createProblem("", 0, words`spec.render.${own(field)} has no effect, because ${cause}: ${own(fix)}`);
 }

@@ -42,7 +42,7 @@ interface Recording {
   reads: string;
   /** The files and directories that `digest` depends on. */
   paths: readonly string[];
-  /** The paths of the reads that were made, even if further ones are unknown. */
+  /** The paths that are known to be read. The render may read further paths that could not be determined. */
   reached: readonly string[];
 }
 
@@ -58,12 +58,13 @@ const PLACEHOLDER = new TextEncoder().encode(JSON.stringify({ path: UNKNOWN_PATH
 const NO_FILES = new ListedFiles([]);
 
 const recorders = new WeakMap<InputStore, { cache: ReadCache<Inputs>; gate: RenderGate }>();
-/** The skipped submodules of a store's artifacts, by digest. */
+/** For each artifact store, a cache of the submodules that were not fetched, by artifact digest. */
 const submoduleCaches = new WeakMap<InputStore, LRUCache<string, SkippedSubmodules>>();
 
 /**
- * Returns a digest of the artifact's files that a render of `path` depends on. It includes the commits of the skipped
- * submodules among them, so that a Release gets such a change at once, and not together with a later removal.
+ * Returns a digest of the artifact's files that a render of `path` depends on. It also covers the commits of the
+ * submodules there that were not fetched. A Release thus sees a submodule update at once, and not only together with a
+ * later commit that removes something.
  * @throws ArtifactError if the artifact is unavailable
  */
 export async function digestSourceInputs(

@@ -58,7 +58,10 @@ export interface RenderContext extends ChartOrigin, DecryptionKeys {
   isUpgrade?: boolean;
   /** Whether plain manifests are rendered without `render.kustomize`, as earlier versions did. @default false */
   ignoresOverlay?: boolean;
-  /** The kind of the Argo CD or Flux object that is rendered. If set, folded scalars change as they do in that tool. */
+  /**
+   * The kind of the Argo CD or Flux object that the Release was converted from. If set, the render reproduces the way
+   * in which that tool changes folded scalars (`>`).
+   */
   convertedKind?: string | undefined;
   /** Whether the Release only observes. @default false */
   isObserving?: boolean | undefined;
@@ -102,7 +105,7 @@ export type RenderJob =
     digest: string;
     /** Warnings about files and settings that have no effect. */
     notes: readonly RenderProblem[];
-    /** The warnings among them about committed chart dependencies of the wrong version. */
+    /** The entries of `notes` that warn about a committed chart dependency of the wrong version. */
     staleDependencies?: readonly StaleDependency[];
     /** The values from Secrets and encrypted files, which must be redacted from messages. */
     secrets: SecretTexts;
@@ -195,7 +198,8 @@ async function createJob(
   for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
   const { imagePolicies, convertedKind } = context;
   const base = { ...common, secrets, plainInputs, unreadable, notes, staleDependencies, imagePolicies, convertedKind };
-  // A Render of version 0.5.0 has folded scalars as they were written. It is replaced only if that deploys nothing.
+  // Version 0.5.0 left folded scalars as they were written. Change the job's digest, which replaces such a Render, only
+  // for a Release that observes, because there the new Render deploys nothing.
   const versioned = (read: readonly EngineFile[]): CommonJob =>
     convertedKind && context.isObserving && mayHaveFolded(read) ? { ...common, reprintsFolded: true } : common;
   if (type === "Manifests") {

@@ -1,4 +1,8 @@
-/** Finds committed chart dependencies of another version than the chart asks for, which Helm renders silently. @module */
+/**
+ * Finds subcharts that are committed in charts/ but do not have the version that the parent chart requires. Helm
+ * renders them without a warning.
+ * @module
+ */
 import { posix } from "node:path";
 import { unlessRejected } from "../../../base/errors/mod.ts";
 import { parseVersion, Range } from "../../../base/semver/mod.ts";
@@ -30,7 +34,11 @@ export interface StaleDependency extends RenderProblem {
   isApplied: boolean;
 }
 
-/** Checks the charts of the source itself, and not those inside remotes. @throws RenderError */
+/**
+ * Returns a warning for each subchart of the wrong version. It checks the charts of the source itself, and not those in
+ * remote Kustomize resources.
+ * @throws RenderError
+ */
 export async function findStaleDependencies(
   files: SourceFiles,
   folder: string,
@@ -47,7 +55,7 @@ export async function findStaleDependencies(
   return problems.map((problem) => ({ ...problem, isApplied: known.has(describeProblem(problem)) }));
 }
 
-/** Includes the subcharts that are unpacked or referenced with `file://`. */
+/** Returns the version mismatches of the charts in `roots`, and of their unpacked or `file://` subcharts. */
 async function checkCharts(
   files: SourceFiles,
   roots: ReadonlySet<string>,
@@ -86,7 +94,10 @@ async function checkCharts(
   return problems;
 }
 
-/** Returns a copy if none is in the range. Helm reports the versions and archives that are invalid. */
+/**
+ * Returns one of the copies of a subchart if none of them has a version in the range `wanted`. An invalid version or
+ * archive is not a mismatch, because Helm reports it.
+ */
 async function findMismatch(files: SourceFiles, copies: Subchart[], wanted: string): Promise<Subchart | undefined> {
   const range = wanted ? Range.parse(wanted) : undefined;
   if (!range) return undefined;
@@ -94,7 +105,7 @@ async function findMismatch(files: SourceFiles, copies: Subchart[], wanted: stri
     const version = parseVersion(text);
     return version && range.has(version);
   };
-  // An archive is unpacked only if its name leaves a doubt.
+  // Check the versions in the file names first, to avoid unpacking the archives.
   if (copies.some(({ version }) => isInRange(version))) return undefined;
   let stale: Subchart | undefined;
   for (const copy of copies) {

@@ -9,20 +9,24 @@ import { locateScalars, YamlError } from "../../../base/yaml/mod.ts";
 import type { EngineFile, HelmOutput } from "../engine/contract.ts";
 import { splitLikeHelm } from "../helm/chart.ts";
 
-/** The header of a folded scalar, also in a patch that is a JSON string. */
+/** Matches the `>` header of a folded scalar, also inside a patch that is embedded in a JSON string. */
 const HEADER = / >[-+\d]{0,2}(?:[ \t]+#|[ \t]*(?:$|\\[rn]))/m;
-/** go-yaml quotes a text with a space at the end of a line, or with a character that it regards as unprintable. */
+/**
+ * Matches a string that go-yaml quotes instead of folding: one with a space at the end of a line, or with a character
+ * that go-yaml regards as unprintable.
+ */
 const QUOTED = / $|[^\t\n -~\xa0-\ud7ff\ue000-\ufefe\uff00-\ufffd]/m;
 
 /** Returns the value of a folded scalar after go-yaml has written and parsed it. */
 export function reprintFolded(text: string): string {
   if (QUOTED.test(text)) return text;
-  // Whether to double a line break depends on the next line, but go-yaml tests the first one.
+  // To decide whether to double a line break, go-yaml should test the next line, but tests the first line of the
+  // scalar. This reproduces that bug.
   if (/^\n*[^ \t\n]/.test(text)) return text.replace(/(?<![^\n])[^ \t\n][^\n]*\n(?=\n*[ \t]|\n+$)/g, "$&\n");
   return text.replace(/(?<![^\n])([^ \t\n][^\n]*)\n(\n*)(?=[^ \t\n])/g, (_, line, blank) => line + (blank || " "));
 }
 
-/** A quick search, which may also match other text. */
+/** Whether any file may contain a folded scalar. It is a quick text search that can have false positives. */
 export function mayHaveFolded(files: readonly EngineFile[]): boolean {
   return files.some(({ data }) => HEADER.test(tryDecodeText(data) ?? ""));
 }
@@ -36,7 +40,7 @@ export function listFoldedInCharts(outputs: readonly HelmOutput[]): string[] {
 export function listFolded(yaml: string, isKustomization = false): string[] {
   if (!HEADER.test(yaml)) return [];
   return yaml.split(/^(?=---\s)/m).filter((document) => HEADER.test(document)).flatMap((document) => {
-    // A generator may read any file as text.
+    // Ignore invalid YAML, because a ConfigMap or Secret generator may read any file as plain text.
     const scalars = unlessThrown(YamlError, () => [...locateScalars(document)]) ?? [];
     if (isKustomization) {
       return scalars.flatMap(({ path, text }) => path[0]?.startsWith("patches") ? listFolded(text) : []);
@@ -47,7 +51,10 @@ export function listFolded(yaml: string, isKustomization = false): string[] {
   });
 }
 
-/** The last line break of a template's last text depends on how Helm is run. */
+/**
+ * Removes one trailing line break. Comparisons ignore it, because at the end of a template it depends on how Helm is
+ * run.
+ */
 export function trimBreak(text: string): string {
   return text.endsWith("\n") ? text.slice(0, -1) : text;
 }

@@ -1,6 +1,7 @@
 /**
- * Restarts workloads for their configuration. A deployed workload keeps its digests, or their absence, until a rollout
- * changes data that it reads. Neither a new key nor another version's rules can therefore restart it.
+ * Restarts a workload when its ConfigMaps or Secrets change, by annotating its Pod template with digests of their data.
+ * A deployed workload keeps its digests, or stays without any, until a rollout changes data that it reads. So neither a
+ * new digest key nor an upgrade of Convoy restarts it.
  * @module
  */
 import { createHmac } from "node:crypto";
@@ -32,7 +33,10 @@ interface DigestOptions {
   deployed: Objects;
   /** Whether the objects are the deployed ones with placeholders. They get new digests wherever those have one. */
   isStandIn?: boolean | undefined;
-  /** Whether the objects have placeholders, whose comparison with live data would confirm a guess. */
+  /**
+   * Whether the objects have placeholders instead of Secret data. If so, they are not compared with live data, because
+   * the result would reveal whether a guessed value is correct.
+   */
   hasPlaceholders?: boolean | undefined;
   /** Whether the chart takes values from the cluster. */
   dependsOnTarget: boolean;
@@ -45,13 +49,14 @@ export async function addConfigDigests(objects: Objects, options: DigestOptions)
   const setting = getRestartSetting(release);
   if (setting === false && !deployed.some((object) => listDigestAnnotations(object).length > 0)) return [...objects];
   const earlier = readConfigs(deployed, release);
-  // Another tool applies what a Release observes, and writes no digest.
+  // An observe-only Release gets no new digests, because another tool applies its objects and writes none.
   const deploys = !release.spec.observeOnly;
   let key: Promise<string> | undefined;
   const annotated = await mapLimit([...readConfigs(objects, release)], async ([id, reader]) => {
     const old = await findRunning(id, reader, earlier.get(id), options);
     let { workload } = reader;
-    // The workload keeps a digest if its source moves to another Release.
+    // Include the old annotations, so that the workload keeps a digest if its ConfigMap or Secret moves to another
+    // Release.
     const annotations = [...listDigestAnnotations(old?.workload), ...reader.reads.map((read) => read.annotation)];
     for (const annotation of new Set([DIGEST_ANNOTATION, ...annotations])) {
       const select = ({ reads }: ConfigReader): ConfigRead[] =>
@@ -80,13 +85,15 @@ export async function addConfigDigests(objects: Objects, options: DigestOptions)
 }
 
 /**
- * Returns a digest other than `kept`. If the workload once had none, it is `CURRENT-FIRST`, where the second hash is that of
- * the configuration at that time. A revert to it removes the digest, and thus yields the same Render as before.
+ * Returns a new digest that differs from `kept`, so that the workload restarts. If the workload was first deployed
+ * without a digest, the result has the form `CURRENT-FIRST`, where FIRST is the hash of its configuration at that time.
+ * Reverting to that configuration returns "", which removes the digest and yields the original Render.
  */
 function replaceDigest(kept: string, oldHash: string, hash: (salt?: string) => string): string {
   const [current, first] = kept ? kept.split("-") : ["", oldHash];
   if (kept && hash() === first) return "";
-  // The kept digest may date from before a rotation that this rollout undoes.
+  // Salt the hash if it equals the kept one. That happens if this rollout undoes a rotation made on the cluster, and
+  // the workload must still restart.
   return hash(hash() === current ? current : "") + (first ? `-${first}` : "");
 }
 
@@ -110,9 +117,10 @@ async function findRunning(
   { release, readLive, getKey, hasPlaceholders }: DigestOptions,
 ): Promise<ConfigReader | undefined> {
   const { workload, reads } = reader;
-  // A plan or a user's machine may have no access to the cluster.
+  // Tolerate failed reads in a preview, because a plan or a user's machine may have no access to the cluster.
   const isPreview = hasPlaceholders || !getKey;
-  // Another tool may have changed the objects while the Release observed them.
+  // Do not rely on the last Render if the Release has been observing, because another tool may have changed the objects
+  // since.
   const known = release.status?.observedSince && !isPreview ? undefined : deployed;
   const unknown = reads.filter((read) => read.effect === "Restart" && !(known && findRead(known, read)));
   const getPod = (object: Unstructured): unknown => getField(object, "spec", "template", "spec");
@@ -123,14 +131,18 @@ async function findRunning(
   if (!running) return deployed;
   const sources = await mapLimit(release.spec.observeOnly ? [] : unknown, async ({ object }) => {
     const live = await read(object);
-    // An operator's object has defaults that its manifest lacks, so it counts as unchanged.
+    // Use the manifest of a custom resource that requests a Secret, so that it counts as unchanged. The live object has
+    // defaults that the manifest lacks.
     return !live ? [] : object.apiVersion === "v1" && !isPreview ? live : object;
   });
   const found = readConfigs([running, ...sources.flat()], release).get(id)?.reads ?? [];
   return { workload: running, reads: [...known?.reads ?? [], ...found.map((one) => withoutForeignKeys(one, reader))] };
 }
 
-/** An apply leaves the keys that another client has added, and the empty keys of a Secret that it has filled in. */
+/**
+ * Returns the live data without what an apply leaves alone, so that this does not count as a change: the keys that
+ * another client has added, and the values that it has written to a Secret's empty keys.
+ */
 function withoutForeignKeys(live: ConfigRead, reader: ConfigReader): ConfigRead {
   const data = Object.entries(findRead(reader, live)?.data ?? {})
     .map(([key, value]) => [key, isSecret(live.object) && !value ? value : live.data[key] ?? null]);
@@ -150,8 +162,9 @@ async function isChanged(old: ConfigReader, reader: ConfigReader, options: Diges
 }
 
 /**
- * Returns the objects of a stored Render, in which a workload restarts if and only if its configuration changes. The digests
- * of two Renders do not show that: each depends on the Render before it, and earlier versions wrote none by default.
+ * Returns the objects of a stored Render, adjusted so that a workload restarts if and only if its configuration
+ * changes. The stored digests do not guarantee that, because each depends on the Render before it, and earlier versions
+ * of Convoy wrote none by default.
  * @param token identifies a rollout that still has to apply the objects
  */
 export async function keepLiveDigests(

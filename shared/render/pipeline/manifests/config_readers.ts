@@ -16,8 +16,12 @@ const OPT_OUT_ANNOTATION = "convoy.kumodo.io/restart-on-config-change";
 const WORKLOAD = /^(apps\/\w+ (Deployment|StatefulSet|DaemonSet)|argoproj\.io\/\w+ Rollout)$/;
 
 /**
- * What an upgrade does about a change. `None`: it does not write the data, or the workload has opted out. `NotRequested`:
- * `render.restartOnConfigChange: true` would restart the workload. The others say why Convoy cannot do that with the new data.
+ * What an upgrade does to a workload when a ConfigMap or Secret that it reads changes:
+ * - `Restart`: it restarts the workload.
+ * - `None`: nothing, because the upgrade does not write the data, or the workload has opted out.
+ * - `NotRequested`: nothing, but `render.restartOnConfigChange: true` would restart the workload.
+ *
+ * The other values give the reason why Convoy cannot restart the workload with the new data.
  */
 export type ConfigEffect =
   | "Restart"
@@ -28,7 +32,10 @@ export type ConfigEffect =
   | "OtherOperator"
   | "OtherKind";
 
-/** A ConfigMap or Secret that a workload reads in one way. `data` has only the keys that it reads in that way. */
+/**
+ * One use of a ConfigMap or Secret by a workload, either as a mounted directory or at container start. `data` has only
+ * the keys of this use.
+ */
 export interface ConfigRead extends ConfigSource {
   /** `Kind/name`. */
   reference: string;
@@ -72,7 +79,8 @@ export function readConfigs(objects: readonly Unstructured[], release: Release):
       const data = Object.entries(source.data).filter(([key]) => key === ALL_KEYS || (isRead(key) && !isIgnored(key)));
       const suffix = source.writer === "Convoy" ? "" : `-${sha256(reference).slice(-8)}`;
       const reloader = readReloader(workload, source.object, use);
-      // The kubelet does not watch an immutable object, and a workload that asks Reloader does not reload its files.
+      // Even a mounted directory needs a restart in two cases. The kubelet does not update the files of an immutable
+      // object, and a workload that is annotated for Reloader does not reload its files itself.
       const needsRestart = !use.isDirectory || source.object.immutable === true || reloader === true;
       return [{
         ...source,
@@ -94,7 +102,8 @@ export function readConfigs(objects: readonly Unstructured[], release: Release):
 export function listChangedReads(earlier: ConfigReader, { reads }: ConfigReader): ConfigRead[] {
   return reads.filter((read) => {
     const before = findRead(earlier, read);
-    // The operator now acts on the changes that it has ignored.
+    // An ExternalSecret that was written once and now refreshes counts as changed, because its operator now applies the
+    // edits that it had ignored.
     const isResumed = before?.isWrittenOnce && !read.isWrittenOnce;
     return read.effect !== "None" && (isResumed || !equalJson(before?.data, read.data));
   });

@@ -12,7 +12,7 @@ export interface ConfigSource {
   writer: "Convoy" | "KnownOperator" | "OtherOperator";
   /** What determines each key. {@link ALL_KEYS} holds what can affect any of them. */
   data: Record<string, unknown>;
-  /** Whether the operator leaves an existing Secret as it is, whatever changes in the object. */
+  /** Whether the operator never updates an existing Secret, even if the object that requests it changes. */
   isWrittenOnce?: boolean;
 }
 
@@ -21,7 +21,7 @@ export const ALL_KEYS = "*";
 
 /** The kinds that request a Secret are named after it, such as SopsSecret, VaultStaticSecret and KafkaUser. */
 const REQUESTS_SECRET = /(?<!Push)Secret$|^SecretProviderClass$|Password|Credential|Certificate$|User$/;
-/** The fields through which such an object reads a Secret that something else writes. */
+/** Matches the fields with which a custom resource refers to an existing Secret, instead of requesting one. */
 const READS_SECRET = /^(import|existing)|^(valueFrom|secretKeyRef)$/;
 
 /** Returns a function that lists the objects that supply a ConfigMap or Secret. */
@@ -43,7 +43,10 @@ export function createSourceFinder(
   ];
 }
 
-/** Returns undefined unless the object makes an operator write the Secret with this name. */
+/**
+ * Describes the Secret `name` if the object, such as a SealedSecret, makes an operator write it. Otherwise returns
+ * undefined.
+ */
 function readRequest(object: Unstructured, name: string): ConfigSource | undefined {
   const spec = omit(object.spec);
   const known = (target: unknown, data: JsonObject): ConfigSource | undefined =>

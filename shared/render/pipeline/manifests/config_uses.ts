@@ -8,7 +8,7 @@ export interface ConfigUse {
   name: string;
   /** Unset for all keys. */
   keys: unknown[] | undefined;
-  /** Whether a running container mounts a whole volume. Only then does the kubelet pass a change on to it. */
+  /** Whether a running container mounts the whole volume. Only then does the kubelet update the mounted files. */
   isDirectory: boolean;
 }
 
@@ -31,7 +31,8 @@ export function* listConfigUses(pod: unknown): Generator<ConfigUse> {
 function* listMountedUses(mount: JsonObject, volume: unknown, keepsRunning: boolean): Generator<ConfigUse> {
   const expression = getString(mount, "subPathExpr");
   const path = toAbsolute(getString(mount, "subPath") || expression);
-  // A variable can select any file, and `..data` is the kubelet's link to all of them.
+  // Assume that all files are visible if the subpath has a variable, which can select any file, or is under `..data`,
+  // the kubelet's link to the whole volume.
   const isWhole = path === "/" || expression.includes("$(") || path.startsWith("/..data");
   for (const { source, ...object } of listReferences([volume, ...getItems(volume, "projected", "sources")])) {
     const items = getItems(source, "items");

@@ -1,4 +1,7 @@
-/** Finds the claims whose data may need a Secret. @module */
+/**
+ * Finds the PersistentVolumeClaims whose data may be unusable without a Secret, such as a database's password.
+ * @module
+ */
 import { getField, getItems } from "../../../base/json_fields/mod.ts";
 import { isObject } from "../../../base/json/mod.ts";
 import { type ClaimUse, type Client, isServiceOf, podReferences } from "../../../cluster/deletion/mod.ts";
@@ -6,9 +9,9 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 import { decodeSecret } from "./cluster_values.ts";
 
 export interface ClaimUses {
-  /** The claims that a workload uses together with the Secret. */
+  /** The PersistentVolumeClaims of the workloads that use the Secret. */
   claims: ClaimUse[];
-  /** The claims of the servers that such a workload is a client of. */
+  /** The PersistentVolumeClaims of the servers, such as a database, that those workloads connect to. */
   serverClaims: ClaimUse[];
 }
 
@@ -21,10 +24,16 @@ interface Workload {
   claims: ClaimUse[];
 }
 
-/** Shorter values of a Secret, such as a port, occur in other configuration by chance. */
+/**
+ * The minimum length of a Secret value that counts as a credential. Shorter values, such as a port, can appear in
+ * another workload's configuration by chance.
+ */
 const MIN_CREDENTIAL_LENGTH = 8;
 
-/** @param objects those of one Render in the Secret's namespace */
+/**
+ * Lists the PersistentVolumeClaims of the workloads that use the Secret, and of the servers that they connect to.
+ * @param objects the objects of one Render that are in the Secret's namespace
+ */
 export function listClaimUses(secret: string, objects: readonly Unstructured[]): ClaimUses {
   const workloads = objects.map(describeWorkload);
   const users = workloads.filter(({ secrets }) => secrets.includes(secret));
@@ -55,7 +64,7 @@ function describeWorkload(object: Unstructured): Workload {
   const owner = getField(object, "spec", "jobTemplate") ?? object;
   const pod = object.kind === "Pod" ? object : getField(owner, "spec", "template");
   const spec = getField(pod, "spec");
-  // Unrelated workloads share the credentials of a registry.
+  // Ignore `imagePullSecrets`, because unrelated workloads share the credentials of a registry.
   const references = [...podReferences({ ...object, spec: isObject(spec) ? { ...spec, imagePullSecrets: [] } : {} })];
   const listNames = (kind: string): string[] =>
     references.filter((reference) => reference.startsWith(`${kind}/`)).map((one) => one.slice(kind.length + 1));
@@ -72,7 +81,10 @@ function describeWorkload(object: Unstructured): Workload {
   };
 }
 
-/** Whether the workload has one of the server's Secrets, a copy of a value in them, or the name of the server's Service. */
+/**
+ * Whether the workload appears to be a client of the server. That is so if it uses one of the server's Secrets, or if
+ * its configuration contains a value from those Secrets or the name of the server's Service.
+ */
 function isClient(workload: Workload, server: Workload, objects: readonly Unstructured[]): boolean {
   if (workload.secrets.some((name) => server.secrets.includes(name))) return true;
   const settings = listSettings(workload, objects).flat().filter((value) => typeof value === "string").join("\n");

@@ -7,7 +7,10 @@ import { secretData } from "./secret_data.ts";
 /** The start and the end of a part of a decoded value. */
 export type Span = readonly [number, number];
 
-/** A key of a Secret that the chart fills from the cluster, through `lookup` or with a preserved value. Holds no data. */
+/**
+ * Identifies a key of a Secret whose value comes from the cluster, through `lookup` or as a preserved generated value.
+ * It does not contain the value itself.
+ */
 export interface ClusterValue {
   /** The result of {@link identifySecret}. */
   secret: string;
@@ -28,8 +31,9 @@ export function identifySecret({ metadata: { namespace = "", name, annotations }
 }
 
 /**
- * Describes a key whose text has the even parts, with values from the cluster between them.
- * @param fallback the span to use if it does not. Defaults to the whole text
+ * Returns a {@link ClusterValue} that records which spans of a key's text come from the cluster.
+ * @param parts alternates between fixed text (even indexes) and values from the cluster (odd indexes)
+ * @param fallback the span to use if `text` does not contain the fixed parts. Defaults to the whole text
  */
 export function locateValue(
   secret: string,
@@ -42,7 +46,10 @@ export function locateValue(
   return spans[0]![0] === 0 && spans[0]![1] === text.length ? { secret, key } : { secret, key, spans };
 }
 
-/** Returns what `text` has in place of the odd parts, if it has the even ones. */
+/**
+ * Returns the spans of `text` between the fixed parts, which are the entries of `parts` at even indexes. Returns
+ * undefined if `text` does not contain the fixed parts in order.
+ */
 function matchFixedParts(text: string, parts: readonly string[]): Span[] | undefined {
   const [head = "", ...fixed] = parts.filter((_, at) => at % 2 === 0);
   if (fixed.length === 0 || !text.startsWith(head) || !text.endsWith(fixed.at(-1)!)) return undefined;
@@ -57,7 +64,7 @@ function matchFixedParts(text: string, parts: readonly string[]): Span[] | undef
   return spans;
 }
 
-/** Returns the decoded text that the objects have for a key. */
+/** Finds the Secret among the objects, and returns the decoded value of the key. */
 export function readValue(objects: readonly Unstructured[], { secret, key }: ClusterValue): string | undefined {
   return decodeSecret(objects.find((object) => isSecret(object) && identifySecret(object) === secret)).get(key);
 }

@@ -1,4 +1,8 @@
-/** Resolves the references to an entry point's values in the settings of a converted Release. @module */
+/**
+ * Replaces placeholders in a converted Release's `spec.render` with the values of its entry point, the manifest that
+ * was applied by hand to start Argo CD or Flux. `convoy bootstrap --from` stores those values in a Secret.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import {
   ENTRY_VALUE,
@@ -33,7 +37,8 @@ export function resolveEntryValues(
   }
 
   const { substitute, ...resolved } = replaceEntryValues(settings as JsonValue, read, secrets) as Settings;
-  // The job has the digest that it would have with the values in the spec, so moving them renders nothing again.
+  // Remove the reference to that Secret. The job then has the same digest as if the values were in the spec, so moving
+  // them to the Secret triggers no new render.
   const { variablesFrom = [], ...rest } = substitute!;
   const others = variablesFrom.filter(({ name }) => !name.endsWith(ENTRY_VALUES_SUFFIX));
   const isUnused = others.length === 0 && equalJson(rest, { strategy: "WithVariables", strict: true });
@@ -44,8 +49,9 @@ export function resolveEntryValues(
 }
 
 /**
+ * Returns a copy of `root` in which each placeholder for an entry point's value is replaced with that value.
  * @param read returns the value of a key of the Secret
- * @param secrets receives each form in which a value is used
+ * @param secrets collects each form in which a value is inserted, so that it can be redacted
  */
 export function replaceEntryValues(root: JsonValue, read: (key: string) => string, secrets?: SecretTexts): JsonValue {
   function resolve(reference: string): string {
@@ -70,7 +76,7 @@ export function replaceEntryValues(root: JsonValue, read: (key: string) => strin
       secrets?.add([number, formatFloat(number)]);
       return number;
     }
-    // The value may need quotes inside the YAML of a patch.
+    // Parse a patch and print it again, because the inserted value may need quotes in its YAML.
     const documents = key === "patch" ? tryParseDocuments(value) : undefined;
     return documents?.every((one) => typeof one === "object")
       ? documents.map((one) => toYaml(visit(one))).join("---\n")
@@ -80,7 +86,10 @@ export function replaceEntryValues(root: JsonValue, read: (key: string) => strin
   return visit(root);
 }
 
-/** Does to the value what a template has done to its reference. */
+/**
+ * Returns the value for a placeholder. If a template has transformed the placeholder, by upper-casing it, encoding it
+ * in base64 or printing it as a float, the value is transformed in the same way.
+ */
 function transform(reference: string, read: (key: string) => string): string {
   if (reference.endsWith("e+14") && /^\d/.test(reference)) {
     return formatFloat(parseNumber(read(getEntryValueKey(String(Number(reference))))));
@@ -94,7 +103,7 @@ function parseNumber(text: string): JsonValue {
   return tryParseDocuments(text)?.[0] ?? text;
 }
 
-/** Prints a number of Helm's values as a template does. */
+/** Formats a number as a Helm template prints it, for example 1000000 as `1e+06`. */
 function formatFloat(value: JsonValue): string {
   const number = Number(value);
   return Math.abs(number) >= 1e6 ? number.toExponential().replace(/\+(\d)$/, "+0$1") : String(value);

@@ -1,4 +1,7 @@
-/** Records which Secrets have generated values, and the claims whose data may need those values. @module */
+/**
+ * Records which Secrets have generated values, and the PersistentVolumeClaims whose data may need those values.
+ * @module
+ */
 import type { Release } from "../../../api/mod.ts";
 import type { ClaimUse } from "../../../cluster/deletion/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
@@ -7,17 +10,22 @@ import { selectManagedObjects } from "../annotations/hooks.ts";
 import { type ClaimUses, listClaimUses } from "./claim_uses.ts";
 import { identifySecret } from "./cluster_values.ts";
 
-/** `Lookup`: the chart reads its values back. Otherwise it generates them in each render, and Convoy keeps or renews them. */
+/**
+ * What happens to a Secret's generated values in an upgrade:
+ * - `Lookup`: the chart reads them back from the cluster.
+ * - `Kept`: the chart generates new ones in each render, and Convoy keeps the old ones.
+ * - `Renewed`: the chart generates new ones in each render, and Convoy deploys them.
+ */
 export type SecretOrigin = "Lookup" | "Kept" | "Renewed";
 
-/** A Secret with a generated value. Holds no data. */
+/** Describes a Secret that has a generated value. It does not contain the Secret's data. */
 export interface GeneratedSecret {
   namespace: string;
   name: string;
   origin: SecretOrigin;
-  /** The claims that a workload uses together with it, in this Render or an earlier one. */
+  /** The PersistentVolumeClaims of the workloads that use the Secret, in this Render or an earlier one. */
   claims: readonly ClaimUse[];
-  /** The claims of the servers, such as a database, that such a workload is or was a client of. */
+  /** The PersistentVolumeClaims of the servers, such as a database, that those workloads use or have used. */
   serverClaims?: readonly ClaimUse[];
 }
 
@@ -27,8 +35,8 @@ interface Content {
 }
 
 /**
- * Omits hooks, which are never pruned.
- * @param origins by the result of {@link identifySecret}
+ * Returns a record for each Secret that has generated values. It omits hooks, which are never pruned.
+ * @param origins the origin of each such Secret, keyed by {@link identifySecret}
  * @param earlier the active Render
  */
 export function recordGeneratedSecrets(
@@ -52,7 +60,10 @@ export function recordGeneratedSecrets(
   });
 }
 
-/** Returns the record of a Render. If a chart that is not pure has none, as with version 0.5.0, each Secret counts. */
+/**
+ * Lists the Secrets of a Render that have generated values. If the Render does not record them, as with Convoy 0.5.0,
+ * all its Secrets count, unless its inputs show that the chart is deterministic (`pure`).
+ */
 export function listGeneratedSecrets(release: Release, renderRef: string, render: Content): readonly GeneratedSecret[] {
   if (render.generatedSecrets) return render.generatedSecrets;
   const inputs = release.status?.renders?.find((row) => row.renderRef === renderRef)?.inputs;

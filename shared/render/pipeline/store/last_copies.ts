@@ -10,10 +10,16 @@ import { identifySecret } from "../secrets/cluster_values.ts";
 import { secretData } from "../secrets/secret_data.ts";
 import { tryGetRender } from "./store.ts";
 
-/** A chart can give its Secret a new name in each rollout. */
+/**
+ * The maximum number of expired Renders that are retained for their generated values. Without a limit, a chart that
+ * gives its Secret a new name in each rollout would retain all of them.
+ */
 const MAX_RENDERS = 20;
 
-/** Renders never change, and a retained one would otherwise be compared with the others in each reconcile. */
+/**
+ * Caches the results of {@link selectLastCopies}, which would otherwise compare the same Renders in each reconcile.
+ * Renders never change, so a result stays valid.
+ */
 const results = new LRUCache<string, string[]>(limitEntries(10_000));
 
 /** Selects the expired Renders in which a Secret has a generated value that no later Render has. */
@@ -33,7 +39,9 @@ export async function selectLastCopies(
   for (const [at, row] of rows.entries()) {
     if (row.inputs?.pure || !expired.includes(row.renderRef)) continue;
     const render = await tryGetRender(client, release.metadata, row.renderRef);
-    // A supplied value may replace a generated one by mistake. A text around one, or an unrecorded one, changes routinely.
+    // If a key consists only of a generated value, a later Render must have the same value, because a supplied one may
+    // have replaced it by mistake. Otherwise it is enough that the key still exists. Such keys change routinely: they
+    // have other text around the value, or are not recorded as generated.
     const isWhole = (secret: Unstructured, key: string): boolean =>
       render?.clusterValues?.some((one) => one.secret === identifySecret(secret) && one.key === key && !one.spans) ??
         false;

@@ -13,7 +13,7 @@ import { selectManagedObjects } from "../annotations/hooks.ts";
 
 /** Limits the size of `publicImageParts`. Further parts count as secret. */
 const MAX_PARTS = 128;
-/** Limits the size of a version. */
+/** The maximum number of images that one version in a Release's status lists. */
 const MAX_IMAGES = 50;
 const PART = /[^/:@]+/g;
 const WORD = /[\w+-]+(?:\.[\w+-]+)*/g;
@@ -43,7 +43,10 @@ export function findPublicImageParts(objects: readonly Unstructured[], hiddenSpa
   return listParts(objects).slice(0, MAX_PARTS).map((part) => hidden.has(part) ? "0" : "1").join("");
 }
 
-/** Returns the fields of a version in the status that list these images. */
+/**
+ * Returns the `images` and `omittedImages` fields of a version in a Release's status. Parts of an image that may come
+ * from a Secret are redacted.
+ */
 export function describePublicImages(
   all: readonly string[],
   origin: ImageOrigin,
