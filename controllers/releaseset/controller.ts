@@ -39,7 +39,10 @@ const PREVIEW_DELAY_MS = 1_000;
 /** The delay of the sets whose files a commit leaves unchanged, which lets the others go first. */
 const UNAFFECTED_DELAY_MS = 1_000;
 
-/** The key in the queue that deletes the unused shared snapshots. No set has a key without a namespace. */
+/**
+ * The queue key whose reconcile deletes the unused shared Git snapshots. It cannot collide with the key of a set, which
+ * always includes a namespace.
+ */
 const SNAPSHOTS_KEY = "snapshots";
 
 type Informers = ReleaseInformers & { sets: Informer<ReleaseSet> };
@@ -127,7 +130,8 @@ function addEventHandlers(
     if (key) enqueue.addAfter(key, CLEANUP_DELAY_MS);
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };
-  // A reconcile would only report that the update has started. By the next poll, it has often finished.
+  // The set's own update of a Release triggers no reconcile, which would only report that the update has started. By
+  // the set's next poll, the update has often finished.
   const isOwnWrite = (release: Release): boolean =>
     findOwningSets(sets, release).some((set) => reconciler.takeOwnWrite(set, release));
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
@@ -140,9 +144,11 @@ function addEventHandlers(
     }
     if (isOnlyCommit && hasSameCommit(old, repository)) return;
     if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
-      // A set that names the snapshot of another set notices a change at its next poll.
+      // Only the sets that own or share this snapshot are enqueued. Any other set that names it notices the change at
+      // its next poll.
       const owner = repository.metadata.annotations[SNAPSHOT_OWNER] ?? findOwningSets(sets, repository).map(keyOf)[0];
-      // A set polls while it waits for the first result. With priority, its Releases need not wait for other sets' snapshots.
+      // A snapshot without a status enqueues nothing, because a set polls while it waits for the first fetch. Later,
+      // the set is enqueued with priority, so that its Releases need not wait for the snapshots of other sets.
       const isShared = isSharedSnapshot(repository);
       const users = isShared ? reconciler.snapshots.listUsers(repository) : [owner ?? []].flat();
       for (const key of repository.status ? users : []) enqueue.add(key, true);

@@ -21,7 +21,7 @@ export interface SetDeps extends Omit<ReleaseInformers, "inventories"> {
   checks: Pick<CheckRunner, "reader" | "forget">;
   /** Without it, a Release that does not exist yet has no preview. */
   previewRenderer?: PreviewRenderer;
-  /** Without it, each poll reads the referenced ConfigMaps and Secrets. */
+  /** Watches the ConfigMaps and Secrets that sets reference. If it is unset, each poll of a set reads them again. */
   dataWatches?: DataWatches;
   sets: Informer<ReleaseSet>;
   inventories: Pick<Informer<ReleaseInventory>, "get">;

@@ -91,7 +91,10 @@ export function listSnapshots(repositories: Informer<GitRepository>, set: Releas
   ];
 }
 
-/** Lists the snapshots that a deleted set has left. Those in its own namespace count once it has no Release left. */
+/**
+ * Lists the Git snapshots that a deleted set has left behind. Those in the set's own namespace are included only once
+ * none of its Releases exists.
+ */
 export function listAbandonedSnapshots(
   { repositories, releases }: { repositories: Informer<GitRepository>; releases: Informer<Release> },
   setKey: string,

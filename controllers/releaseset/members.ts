@@ -117,7 +117,10 @@ export async function annotateRelease(
   }
 }
 
-/** Asks for the fetch of a GitRepository that a rollback waits for. Does nothing if it was deleted. */
+/**
+ * Annotates a GitRepository to request a fetch that a rollback waits for. Does nothing if the GitRepository was
+ * deleted.
+ */
 export async function requestRollbackFetch(
   client: KubeClient,
   { metadata }: GitRepository,

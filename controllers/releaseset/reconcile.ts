@@ -82,7 +82,10 @@ export class ReleaseSetReconciler {
     return idleUntil === undefined ? action : { ...action, idleUntil };
   }
 
-  /** Whether an event of a Release reports the set's own update. The set is then busy, so it polls soon. */
+  /**
+   * Whether an informer event of a Release only reports the set's own update of it. Such an event needs no reconcile,
+   * because the set is busy and polls soon.
+   */
   takeOwnWrite(set: ReleaseSet, release: Release): boolean {
     return this.#caches.peek(keyOf(set))?.writer.takeOwnWrite(release) ?? false;
   }
@@ -107,7 +110,10 @@ export class ReleaseSetReconciler {
     return { after };
   }
 
-  /** Deleting a set leaves its Releases. Only a parent that prunes the set deletes them too. */
+  /**
+   * Cleans up the caches, checks, Git snapshots and stored references of a deleted set. Its Releases stay, unless a
+   * parent has pruned the set, in which case the parent deletes them too.
+   */
   async #forget(key: string, signal: AbortSignal): Promise<Action> {
     const { client, checks } = this.deps;
     this.#caches.forget(key);

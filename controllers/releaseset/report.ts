@@ -101,7 +101,8 @@ function emitEvents(events: EventRecorder, before: ReleaseSet, after: ReleaseSet
     // Every rollout that has an empty step gets its own warning.
     const repeats = type === "EmptySteps" && (a?.message !== b?.message || !isSameRevision);
     if (!b || (a?.status === b.status && a.reason === b.reason && !repeats)) continue;
-    // The start of a rollout needs no event, because it has nothing to report yet. Its result or its first wait has one.
+    // The start of a rollout gets no event, because there is nothing to report yet. An event follows when the rollout
+    // first waits or has a result.
     if (b.reason === "Progressing" && (!a || a.status === "True")) continue;
     const isWarning = b.status === "False" || type !== "RolloutSucceeded" || b.reason === "WaitingForClusters";
     events.event(after, isWarning ? "Warning" : "Normal", type === "DeletionBlocked" ? type : b.reason, b.message);

@@ -1,4 +1,8 @@
-/** The wait of a restored set for its Git snapshots, which have lost their artifacts. @module */
+/**
+ * Makes a set that was restored from a backup wait until its Git snapshots are fetched again, because they have lost
+ * their artifacts.
+ * @module
+ */
 import { FETCH_REQUESTED_AT, ROLLBACK_FETCH } from "../../shared/api/mod.ts";
 import { hasUnfinishedRollback } from "../../shared/api/state/mod.ts";
 import type { SetDeps } from "./deps.ts";
@@ -8,8 +12,9 @@ import { requestRollbackFetch } from "./members.ts";
 import { findSharedSnapshots } from "./sources/shared_snapshots.ts";
 
 /**
- * Whether a restored set has a snapshot whose fetch has no result yet. The set would otherwise replace that snapshot,
- * which starts a rollout. For a rollback, it requests its fetches, so that they go before those of other sets.
+ * Returns whether a restored set must wait, because the fetch of one of its Git snapshots has no result yet. Without
+ * the wait, the set would replace that snapshot, which starts a rollout.
+ * If the set has an unfinished rollback, this also requests its fetches, so that they run before those of other sets.
  */
 export async function awaitSnapshots(
   { client, repositories }: Pick<SetDeps, "client" | "repositories">,

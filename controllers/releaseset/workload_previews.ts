@@ -16,10 +16,13 @@ import type { PreviewRenderer } from "../../shared/release/render/preview_render
 import { createInstallRequest } from "./install_previews.ts";
 
 interface Manifest extends Pick<Workload, "kind" | "name"> {
-  /** Its identity and labels, which select the ignore rules. */
+  /** The workload's kind, name and labels, which decide which ignore rules apply to it. */
   header: Unstructured;
   replicas: unknown;
-  /** Whether an autoscaler of the Render can keep the live count at zero. Unset if it has none. */
+  /**
+   * Whether an autoscaler in the Render can keep the workload at zero replicas. It is unset if the Render has no
+   * autoscaler for the workload.
+   */
   mayIdle: boolean | undefined;
 }
 
@@ -81,7 +84,8 @@ function predictPods(
   if (typeof replicas !== "number") return live?.hasPods ?? kind !== "DaemonSet";
   if (!live) return replicas > 0;
   if (mayIdle || covers(advance(advance(paths, { key: "spec" }), { key: "replicas" }))) return live.hasPods;
-  // Only the live object shows whether such a client gets to keep its count.
+  // An ignored field manager, or an autoscaler outside the Render, may keep its own replica count. Only the live object
+  // shows whether it does.
   const mayKeepCount = managers.length > 0 || (live.isScaled === true && mayIdle === undefined);
   return replicas > 0 || (mayKeepCount && live.hasPods);
 }

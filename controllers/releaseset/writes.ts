@@ -35,12 +35,18 @@ interface Update extends StepRevision {
 export class ReleaseWriter {
   readonly written: Map<string, RecentWrite> = new Map();
   readonly rejected: Map<string, RejectedWrite> = new Map();
-  /** The generation that a write gives a Release, by its name, until the informer has reported it. */
+  /**
+   * The generation that this writer's update gives each Release, by name. An entry is removed when the informer reports
+   * the Release.
+   */
   readonly #generations = new Map<string, number>();
 
   constructor(private readonly deps: SetDeps) {}
 
-  /** Whether an informer event reports an update by this writer. It can arrive before the response. */
+  /**
+   * Whether an informer event reports an update by this writer. The event can arrive before the response to the update.
+   * Each update is recognized only once.
+   */
   takeOwnWrite({ metadata: { name, generation } }: Release): boolean {
     const isOwn = generation !== undefined && this.#generations.get(name) === generation;
     this.#generations.delete(name);

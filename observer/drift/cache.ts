@@ -15,9 +15,15 @@ export type DriftResult =
   & {
     /** Why the cluster rejects the manifest, if another tool deploys it. The inventory does not store it. */
     rejection?: string;
-    /** The server's warnings about the unknown fields that it drops from a converted manifest. They are not stored either. */
+    /**
+     * The API server's warnings about the unknown fields that it drops from a converted manifest. The inventory does
+     * not store them.
+     */
     dropped?: string[];
-    /** Set for an observed object that exists. It is not redacted, and not stored either. */
+    /**
+     * The images and the chart label of the live object, if the Release only observes it. They are not redacted, and
+     * the inventory does not store them.
+     */
     version?: LiveVersion;
   };
 

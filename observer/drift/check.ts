@@ -103,7 +103,8 @@ type CheckResult =
   | { changing: true };
 
 /**
- * Checks one object for drift without modifying it. The result contains field paths, and no values but its `version`.
+ * Checks one object for drift without modifying it. The result contains field paths but no field values, except for the
+ * images and the chart label in `finding.version`.
  * @throws TargetError or TransportError if the target cluster is unreachable.
  */
 export async function checkObject(input: CheckInput): Promise<CheckResult> {

@@ -16,14 +16,21 @@ import type { EntryDrift } from "./condition.ts";
 
 const CHART_LABEL = "helm.sh/chart";
 
-/** @param fields the paths at which the object differs from its manifest */
+/**
+ * Returns the images and the chart label of a live object.
+ * @param fields the paths at which the object differs from its manifest
+ */
 export function readLiveVersion(live: Unstructured, manifest: Unstructured, fields: readonly string[]): LiveVersion {
-  // Flux adds a suffix to the label, which is no difference.
+  // Flux adds a suffix to the chart label, which does not count as a difference. The live label is therefore used only
+  // if the drift check found it to differ.
   const labeled = fields.includes("/metadata/labels/helm.sh~1chart") ? live : manifest;
   return { images: listImages([live]), chartLabel: labeled.metadata.labels?.[CHART_LABEL] };
 }
 
-/** @param checked the results of this process for all objects of the Render in `status.next` */
+/**
+ * Returns the chart and the images that are running, and also the desired ones if they differ.
+ * @param checked the drift results that this process has computed for all objects of the Render in `status.next`
+ */
 export function describeObservedVersions(
   release: Release,
   render: StoredRender,
@@ -43,7 +50,8 @@ export function describeObservedVersions(
   const redact = isSecret
     ? createRedactor({ hasSecretInputs: false, objects })
     : createRenderRedactor(release, [render]);
-  // With Secret inputs, a tag that the Render lacks is public if neither Git nor the status has a secret one in its place.
+  // If the Render has Secret inputs, a live tag that is not in the Render may be secret too. It is shown only if the
+  // tag of the same image is redacted neither in the Render nor in the previous status.
   const hasPublicTag = (image: string): boolean => {
     const isPeer = (one: string): boolean => getName(one) === getName(image);
     const inGit = describePublicImages(rendered.filter(isPeer), ofRender).images;
@@ -62,7 +70,7 @@ export function describeObservedVersions(
   const chart = isMatching ? next!.chart : findLiveChart(found, next!.chart, previous);
   const running = { ...chart && { chart }, ...describePublicImages(live, origin) };
   const desired = { ...next!.chart && { chart: next!.chart }, ...describePublicImages(rendered, origin) };
-  // An image can differ in a matching object, through an ignore rule or a webhook.
+  // `desired` is omitted if all objects are in sync, even if an ignore rule or a webhook lets an image differ.
   return isMatching || equalJson(running, desired) ? { running } : { running, desired };
 }
 
@@ -70,7 +78,7 @@ function getName(image: string): string {
   return image.replace(/^.*\/|[:@].*$/g, "");
 }
 
-/** Returns the tag and the digest. */
+/** Returns the part of an image reference after the name, such as `:1.2@sha256:…`. */
 function getTag(image: string): string {
   return image.replace(/^(.*\/)?[^:@]*/, "");
 }
@@ -79,7 +87,7 @@ function hasSecretTag(shown: string): boolean {
   return shown.endsWith(REDACTED) || getTag(shown).includes(REDACTED);
 }
 
-/** Returns undefined if the chart of a differing application is unknown. */
+/** Returns the installed chart of an application that differs from its Render, or undefined if it is unknown. */
 function findLiveChart(
   found: readonly LiveVersion[],
   desired: ReleaseVersion["chart"],
@@ -89,6 +97,7 @@ function findLiveChart(
   const labeled = found.flatMap(({ chartLabel = "" }) => parseChart(chartLabel.replaceAll("_", "+")) ?? [])
     .filter(({ name }) => name === desired.name);
   if (labeled.length > 0) return labeled.find(({ version }) => version !== desired.version) ?? desired;
-  // Without labels, only an earlier match tells which chart is installed.
+  // Without chart labels, the installed chart is known only if the status already records the desired version as
+  // running.
   return previous?.running.chart?.version === desired.version ? desired : undefined;
 }

@@ -10,7 +10,7 @@ import { DiscoveryError, StatusError, type Unstructured } from "../../shared/kub
 import { entryId, type EntryKey, entryKey, monitoredEntries } from "../../shared/status/inventory/mod.ts";
 import type { DriftCache } from "./cache.ts";
 
-/** Generated ConfigMaps pile up without pruning. */
+/** The most removed objects to track for one Release. Without pruning, generated ConfigMaps pile up. */
 const MAX_OBJECTS = 100;
 const MAX_CONCURRENT_READS = 4;
 const MIN_RECHECK_MS = 5_000;
@@ -25,15 +25,18 @@ export interface RemovedObjects {
 }
 
 /**
- * Returns the objects that an Application has yet to prune. They include those that Convoy never rendered. Flux keeps no
- * such record.
+ * Returns the objects that an Argo CD Application reports as awaiting a prune, including those that Convoy never
+ * rendered. The result is empty for Flux, which keeps no such record.
  */
 export function listUnprunedByTool(object: Unstructured): string[] {
   return getItems(object, "status", "resources").filter((one) => one["requiresPruning"] === true && !one["hook"])
     .slice(0, MAX_OBJECTS).map((one) => formatEntry(one as unknown as EntryKey));
 }
 
-/** Returns the entries that only their drift result keeps in the inventory. */
+/**
+ * Returns the inventory entries of the objects that were removed from an observed application. They are no longer
+ * monitored, and stay in the inventory only because they have a drift result.
+ */
 export function listRemovedEntries(release: Release, inventory: ReleaseInventory | undefined): EntryKey[] {
   if (!isObservedApplication(release)) return [];
   const monitored = new Set(monitoredEntries(inventory).map(entryId));
@@ -41,7 +44,10 @@ export function listRemovedEntries(release: Release, inventory: ReleaseInventory
     .slice(-MAX_OBJECTS).map(entryKey);
 }
 
-/** @param now the monotonic time */
+/**
+ * Checks which of the objects that were removed from an observed application still exist on the cluster.
+ * @param now the monotonic time
+ */
 export async function checkRemovedObjects(
   { release, inventory, cache: { removed }, signal }: {
     release: Release;
@@ -65,7 +71,7 @@ export async function checkRemovedObjects(
     } catch (error) {
       if (!(error instanceof StatusError || error instanceof DiscoveryError)) throw error;
     }
-    // A tool that prunes does so soon after the commit.
+    // The interval grows over time, because a tool that prunes at all does so soon after the commit.
     state.dueAt = now + Math.min(MIN_RECHECK_MS + (now - state.since) / 4, MAX_RECHECK_MS);
   }, MAX_CONCURRENT_READS);
   const kept = entries.filter((entry) => getState(entry).exists !== false);

@@ -15,13 +15,19 @@ import { DiscoveryError, type KubeClient, StatusError, type Unstructured } from 
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { EntryDrift } from "./condition.ts";
 
-/** `Behind` means that the tool has not deployed the revision. With `Unknown`, it may have. */
+/**
+ * How far Argo CD or Flux is with a revision. `Behind` means that the tool has not deployed it, and `Unknown` that it
+ * may have.
+ */
 type ToolProgress = "Synced" | "Behind" | "Unknown";
 
 /** An ApplicationSet reports no revision, and polls Git every three minutes. */
 const GENERATOR_LAG_MS = 300_000;
 
-/** Returns what it means that the objects differ although the tool reports their revision as synced. */
+/**
+ * Returns a message that explains why the objects differ from the Render although the tool reports its revision as
+ * synced.
+ */
 export function explainDifference({ spec }: Release, checked: readonly EntryDrift[]): string {
   const { tool, kind, namespace, name } = spec.convertedFrom!;
   const report = `${TOOL_NAMES[tool]} ${SYNCED_BY_TOOL}`;
@@ -32,7 +38,10 @@ export function explainDifference({ spec }: Release, checked: readonly EntryDrif
     "probably wrong";
 }
 
-/** Names the revision that the objects differ from, if the tool does not report it as synced. */
+/**
+ * Returns a message that names the revision from which the objects differ. It is used if the tool does not report that
+ * revision as synced.
+ */
 export function explainUnsynced({ spec, status }: Release, checked: readonly EntryDrift[], isBehind: boolean): string {
   const { revision } = status!.next!;
   const name = spec.source.git
@@ -52,8 +61,9 @@ function hasUnexplainedDifference(checked: readonly EntryDrift[]): boolean {
 }
 
 /**
- * Reads whether the tool reports the Release's revision as synced. The objects that apply the tool's object must have the root's
- * commit, or it may still have an earlier spec. An object that cannot be read on the Release's cluster confirms nothing.
+ * Reads whether Argo CD or Flux reports the Release's revision as synced. The parents of the tool's object, such as an
+ * app of apps, must also have synced the root Release's commit, because the object may otherwise have an earlier spec.
+ * The result is `Unknown` if one of these objects cannot be read on the Release's cluster.
  */
 export async function readToolProgress(
   { client, target, now, signal }: { client: KubeClient; target: Target; now: number; signal: AbortSignal },
@@ -102,7 +112,10 @@ function hasDeployed(object: Unstructured, revision: string): boolean {
   ].some(createMatcher(revision));
 }
 
-/** @param revision a commit as `BRANCH@sha1:HASH`, or a chart or an artifact as `VERSION@DIGEST` */
+/**
+ * Whether an Argo CD or Flux object reports the revision as synced.
+ * @param revision a commit as `BRANCH@sha1:HASH`, or a chart or an artifact as `VERSION@DIGEST`
+ */
 export function reportsSynced(object: Unstructured, revision: string): boolean {
   const isSame = createMatcher(revision);
   if (object.kind === "Application") {

@@ -1,6 +1,9 @@
 /**
- * Finds the Argo CD or Flux object that an observing Release replaces, if no root names it. Both have *marks*: the Release
- * that a switch has recorded, or else what they deploy. An event costs only the marks of its object.
+ * Finds the Argo CD or Flux object that an observing Release replaces, if no root Release names that object.
+ *
+ * Releases and the tool's objects are matched by index keys, called *marks*. A mark names a Release, which a switch
+ * records on the tool's object, or something that both deploy: a Kubernetes object or a Helm release. A watch event
+ * updates only the marks of its own object.
  * @module
  */
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
@@ -12,12 +15,15 @@ import { listRecordedReleases } from "../../shared/convert/follow/tool_state.ts"
 import { keyOf, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, monitoredEntries, toEntryKey } from "../../shared/status/inventory/mod.ts";
 
-/** The tool may lack some objects of a Release, but hardly all of these. */
+/**
+ * How many of a Release's objects serve as its marks. The tool may not list every object of the Release, but it is
+ * unlikely to miss all of these.
+ */
 const MAX_SAMPLES = 5;
-/** Several applications often have the same one. */
+/** Kinds that do not serve as marks, because several applications often deploy the same object. */
 const SHARED_KINDS = ["Namespace", "CustomResourceDefinition"];
 
-/** The marks on one cluster. */
+/** The Releases and the tool's objects on one cluster, by mark. */
 interface ClusterMarks {
   releases: Map<string, Set<string>>;
   objects: Map<string, Map<string, EntryKey>>;
@@ -27,7 +33,10 @@ export class ToolIndex {
   readonly #clusters = new Map<string, ClusterMarks>();
   readonly #followers = new Map<string, { cluster: string; marks: readonly string[] }>();
 
-  /** Call this before the Release starts to watch, because only the objects of followed clusters are indexed. */
+  /**
+   * Registers a Release and its marks. Call this before the Release starts to watch, because objects are indexed only
+   * on clusters that have a registered Release.
+   */
   follow(release: string, cluster: string, marks: readonly string[]): void {
     this.#removeMarks(release, cluster);
     this.#followers.set(release, { cluster, marks });
@@ -38,12 +47,15 @@ export class ToolIndex {
     for (const mark of marks) releases.getOrInsert(mark, new Set()).add(release);
   }
 
-  /** Call this when the Release stops watching. */
+  /** Unregisters a Release. Call this when the Release stops watching. */
   unfollow(release: string): void {
     this.#removeMarks(release, undefined);
   }
 
-  /** Returns the Releases that an event concerns: those of the marks that have changed, or with `isChanged` of all. */
+  /**
+   * Updates the index for a watch event, and returns the Releases that have a mark which the object has gained or lost.
+   * If `isChanged` is true, it also returns the Releases that have any of the object's other marks.
+   */
   update(
     cluster: string,
     object: Unstructured | undefined,
@@ -65,8 +77,8 @@ export class ToolIndex {
   }
 
   /**
-   * Returns the objects with the first of the Release's marks that any has.
-   * @param lookup confirms an entry, which outlasts a watch that was replaced
+   * Returns the tool's objects that match the Release. Its marks are tried in order, and the first with a match wins.
+   * @param lookup returns the current object for an index entry, which may be left over from a watch that was replaced
    */
   find(release: string, lookup: (entry: EntryKey) => Unstructured | undefined): Unstructured[] {
     const { cluster, marks } = this.#followers.get(release)!;
@@ -90,7 +102,11 @@ export class ToolIndex {
   }
 }
 
-/** @param inventory unset if the tool runs on another cluster, where only a switch can tell what it deploys */
+/**
+ * Returns the marks of a Release: its own key, some of its objects, and its Helm release.
+ * @param inventory unset if the tool runs on another cluster. Only the Release that a switch has recorded on the tool's
+ * object can match then.
+ */
 export function listReleaseMarks(release: Release, inventory: ReleaseInventory | undefined): string[] {
   const { metadata: { name }, spec: { render: { helm, targetNamespace } } } = release;
   return [
@@ -107,7 +123,7 @@ export function listSamples(inventory: ReleaseInventory | undefined): string[] {
 
 function listObjectMarks(object: Unstructured): string[] {
   const recorded = listRecordedReleases(object);
-  // A stopped tool's list of objects gets out of date.
+  // The recorded Releases take precedence, because a stopped tool no longer updates its list of objects.
   if (recorded.length > 0) return recorded.map((key) => `Release ${key}`);
   if (object.kind === "Application") {
     const { server, name } = readArgoDestination(getObject(object, "spec", "destination"));

@@ -54,14 +54,21 @@ import { listUnprunedByTool } from "./removed_objects.ts";
 import { listReleaseMarks, listSamples } from "./tool_index.ts";
 import { getObject, ToolWatches } from "./tool_watches.ts";
 
-/** The delay after which to repeat what no event announces: a root in another shard, or a cluster that has returned. */
+/**
+ * The delay before checking again for changes that cause no event: a change of a root Release in another shard, or a
+ * cluster that has become reachable again.
+ */
 const RETRY_MS = 60_000;
 const GROUPS: ReadonlyMap<string, string> = new Map([...DEPLOYER_GROUPS, ["ApplicationSet", "argoproj.io"]]);
-/** Matches the ID of an entry in a Kustomization's inventory that makes it a parent. */
+/**
+ * Matches the inventory ID of a Flux object. A Kustomization with such an entry is the parent of other Flux objects.
+ */
 const FLUX_CHILD = /_(kustomize|helm|source)\.toolkit\.fluxcd\.io_/;
 
 interface Reading {
-  /** Unset while the watch has not synced, and null if the Release replaces no object. */
+  /**
+   * The state of the tool's object. It is unset until the watch has synced, and null if the Release replaces no object.
+   */
   result?: ToolObjectResult | null;
   /** The delay in milliseconds after which the result can change without an event. */
   after?: number;
@@ -77,11 +84,14 @@ interface Caches {
 /** A Release's access to the Cluster that runs the tool. */
 interface ToolAccess {
   watches: ToolWatches;
-  /** Whether the Release may learn the state of this object. The watches use the Cluster's own credentials. */
+  /**
+   * Whether the Release may learn the state of this object. This needs its own check, because the watches use the
+   * Cluster's credentials instead of the Release's.
+   */
   mayRead(entry: EntryKey, live: Unstructured | undefined): Promise<boolean>;
 }
 
-/** Runs until `ctx.signal` is aborted. */
+/** Runs the controller that writes `status.toolObject` of Releases, until `ctx.signal` is aborted. */
 export async function runToolObjectLoop(ctx: RoleContext): Promise<void> {
   const releases = ctx.informers.for<Release>(RELEASES);
   const inventories = ctx.informers.for<ReleaseInventory>(RELEASE_INVENTORIES);
@@ -136,9 +146,9 @@ export async function runToolObjectLoop(ctx: RoleContext): Promise<void> {
 }
 
 class ToolObjectReconciler {
-  /** The roots in other shards. */
+  /** A cache of the root Releases that belong to other shards, and so are not in the informer. */
   readonly #roots = new Map<string, { root: Release | undefined; readAt: number }>();
-  /** A shard has other connections for the Clusters of other shards. */
+  /** The watches for each pool of connections. A shard uses a separate pool for the Clusters of other shards. */
   readonly #watches = new Map<Targets, ToolWatches>();
 
   constructor(
@@ -183,7 +193,10 @@ class ToolObjectReconciler {
     return root;
   }
 
-  /** @throws TargetError if the Release may not use the Cluster */
+  /**
+   * Returns the Release's access to the Cluster that runs the tool.
+   * @throws TargetError if the Release may not use the Cluster
+   */
   async #connect(reader: Release): Promise<ToolAccess> {
     const { clock, signal } = this.ctx;
     const deps = { ...this.caches, ...await reachToolCluster({ ...this.ctx, ...this.caches }, reader) };
@@ -238,7 +251,10 @@ class ToolObjectReconciler {
     }
   }
 
-  /** Reads the object of a Release that no root has converted, such as one from `convoy import`. */
+  /**
+   * Finds and reads the Argo CD or Flux object of a Release that no root has converted, such as one from
+   * `convoy import`.
+   */
   async #search(release: Release): Promise<Reading> {
     const id = getToolClusterId(release);
     const reader = id === undefined ? release : await this.#findReader(release, id);
@@ -254,7 +270,7 @@ class ToolObjectReconciler {
       const found = await watches.search(reader, listReleaseMarks(release, inventory));
       if (found.some(({ kind }) => kind === "pending")) return {};
       const objects = found.flatMap((one) => getObject(one) ?? []);
-      // One stopped object among several leaves a part of the application to neither tool.
+      // If several objects match, a stopped one is reported, because neither tool deploys its part of the application.
       const object = objects.find(isSwitched) ?? objects[0];
       if (!object) return found.length > 0 ? unreadable(describeDeniedWatch(name)) : { result: null };
       if (!await mayRead(toEntryKey(object), object)) return unreadable(describeDeniedGrant(name));
@@ -264,12 +280,15 @@ class ToolObjectReconciler {
       return left > 0 ? { result: { ...result, switch: "InProgress" }, after: left } : { result };
     } catch (error) {
       const cause = describeAccessError(error, name);
-      // Nothing says yet that the Release replaces another tool.
+      // The error is reported only if the Release is already known to replace another tool.
       return { ...(id !== undefined || release.status?.toolObject) && unreadable(cause), after: RETRY_MS };
     }
   }
 
-  /** Returns the Release as a reader of the Cluster with this `status.clusterID`. */
+  /**
+   * Returns a copy of the Release that points to a Cluster with this `status.clusterID`, for reading the tool's object
+   * there. Returns undefined if the Release may use no such Cluster.
+   */
   async #findReader(release: Release, id: string): Promise<Release | undefined> {
     const { shard, signal } = this.ctx;
     const { clusters } = await shard?.reachAllClusters(signal) ?? this.caches;
@@ -294,19 +313,25 @@ function describeDeniedGrant(cluster: string): string {
   return `the Grant for Cluster ${cluster} does not allow that`;
 }
 
-/** @throws the error if it is not about the access to the cluster */
+/**
+ * Returns why the Release cannot access the Cluster.
+ * @throws the error itself if it is about anything else
+ */
 function describeAccessError(error: unknown, cluster: string): string {
   if (!(error instanceof TargetError || error instanceof StatusError || error instanceof DiscoveryError)) throw error;
   const isDenied = error instanceof TargetError && error.reason === "NotGranted";
   return isDenied ? `no Grant lets the Release use Cluster ${cluster}` : `Cluster ${cluster} is not available`;
 }
 
-/** Whether a switch has begun to change the object, and is not undone. */
+/** Whether a switch to Convoy has stopped or detached the tool's object, and has not been undone. */
 function isSwitched(object: Unstructured): boolean {
   return ["Stopped", "Detached"].includes(readToolState(object));
 }
 
-/** @param parents those that exist, starting with the closest */
+/**
+ * Returns the state of the Argo CD or Flux object from which a root has converted the Release.
+ * @param parents the parents of that object that exist, starting with the closest
+ */
 function describeConverted(
   own: Unstructured | undefined,
   parents: Unstructured[],
@@ -325,7 +350,8 @@ function describeConverted(
   // A root does not convert the children that an application has in another repository.
   const isParent = !own ||
     (hasChildren(own) && release.spec.source.git?.repository === root.spec.source.git?.repository);
-  // Below a parent that an incomplete finish has stopped, only a command for the whole root ends the stop.
+  // If an incomplete finish of the migration has stopped a parent, that parent is reported, because only a command for
+  // the whole root gets the application deployed again.
   const parent = !release.spec.observeOnly
     ? undefined
     : isParent
@@ -345,10 +371,10 @@ function describeConverted(
   };
 }
 
-/** Returns the revision that the cluster had when the object was first seen to be stopped. */
+/** Returns the revision that the cluster had when Convoy first saw that the tool's object was stopped. */
 function findDeployedRevision(release: Release): string | undefined {
   const { toolObject, next } = release.status ?? {};
-  // What Convoy has deployed since is in the Release's history.
+  // Once Convoy deploys the Release, its history shows what the cluster has.
   if (!release.spec.observeOnly) return undefined;
   if (toolObject?.state === "Stopped" || toolObject?.state === "Detached") return toolObject.revision;
   return summarizeRelease(readReleaseState(release)).flags.includes("Matching") ? next?.revision : undefined;

@@ -11,10 +11,16 @@ import { LiveObjects, type Observation } from "../live/mod.ts";
 import { listUnprunedByTool } from "./removed_objects.ts";
 import { ToolIndex } from "./tool_index.ts";
 
-/** The first argument of each lookup is a Release whose `spec.cluster` is the Cluster that runs the tool. */
+/**
+ * Watches Argo CD and Flux objects for Releases. The `reader` argument of each method is a Release whose `spec.cluster`
+ * is the Cluster that runs the tool.
+ */
 export class ToolWatches {
   readonly #named: LiveObjects;
-  /** Separate, so that only clusters with such Releases are indexed. */
+  /**
+   * The watches for `search`. They are separate from those for `lookUp`, so that objects are indexed only on the
+   * clusters on which a Release searches.
+   */
   readonly #searched: LiveObjects;
   readonly #index = new ToolIndex();
 
@@ -34,21 +40,25 @@ export class ToolWatches {
     }, "Foreign");
   }
 
-  /** Returns one result for each entry. @throws TargetError */
+  /** Watches the named objects, and returns one result for each entry. @throws TargetError */
   async lookUp(reader: Release, entries: EntryKey[]): Promise<Observation[]> {
     const { namespace, name } = getClusterRef(reader);
     this.#endSearch(keyOf(reader));
     return entries.map((await this.#named.attach(keyOf(reader), namespace, name, entries, false)).lookup);
   }
 
-  /** Returns the objects with one of these marks, and a result for each kind that cannot be searched. @throws TargetError */
+  /**
+   * Returns the objects that match one of these marks, which are the index keys of {@link ToolIndex}. It adds a result
+   * for each kind whose watch has not synced or has failed.
+   * @throws TargetError
+   */
   async search(reader: Release, marks: string[]): Promise<Observation[]> {
     const key = keyOf(reader);
     const { namespace, name } = getClusterRef(reader);
     this.#named.detach(key);
     const target = await this.targets.get(namespace, name);
     const kinds: EntryKey[] = [];
-    // A kind that is not served would be retried for as long as the Release observes.
+    // Kinds that the cluster does not serve are skipped, or their watches would be retried while the Release observes.
     for (const [kind, group] of DEPLOYER_GROUPS) {
       if (await target.resourceFor({ group, kind })) kinds.push({ group, kind, namespace: "", name: "" });
     }
@@ -81,7 +91,10 @@ export function getObject(observation: Observation): Unstructured | undefined {
   return observation.kind === "object" ? observation.object : undefined;
 }
 
-/** Whether an event can alter a result. Argo CD's frequent updates of the status cannot. */
+/**
+ * Whether a watch event can change what is recorded about the object. Argo CD's frequent routine updates of the status
+ * cannot.
+ */
 function isRelevant(object: Unstructured | undefined, old: Unstructured | undefined): boolean {
   const summarize = (
     one: Unstructured,

@@ -60,7 +60,7 @@ export async function addPodFacts(ctx: PodContext, results: InventoryHealth): Pr
       ...result.pods,
       revision: standing.revision,
       isScaled: (set && object && isAutoscaled(object)) || undefined,
-      // The drift loop compares a template in the object that has it.
+      // If the Pod template is in another object, the drift loop reports edits of it on that object.
       ...target && { isEdited: undefined },
     });
     results.after = Math.min(results.after, after);

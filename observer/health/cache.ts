@@ -30,7 +30,7 @@ export interface EntryCache {
    */
   version?: ObservedVersion | undefined;
   pods?: PodTracker;
-  /** Set while the workload is unhealthy. */
+  /** Checks the workload's Pods for lost nodes. It is set only while the workload is unhealthy. */
   nodes?: NodeLossWatch | undefined;
   /** What is known about an object without a tracker. */
   facts?: PodFacts | undefined;

@@ -12,10 +12,13 @@ import {
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../shared/kube/client/mod.ts";
 
-/** How long a controller has for its first status, if the CRD does not show that one will follow. */
+/** How long to wait for a controller to write a hook's first status, if the CRD does not show that one will follow. */
 const FIRST_STATUS_MS = 10_000;
 
-/** The result is Healthy only if the run has succeeded, or if its kind gets no status. Times are in milliseconds. */
+/**
+ * Assesses a hook of a custom kind. The result is Healthy only if its run has succeeded, or if objects of its kind get
+ * no status. Times are in milliseconds.
+ */
 export async function assessCustomHook(
   target: Target,
   object: Unstructured,

@@ -1,4 +1,8 @@
-/** Keeps a lost node from failing a rollout, and from passing a template that no Pod has run. @module */
+/**
+ * Adjusts the health of workloads that have Pods on lost nodes, which are nodes that have stopped reporting. A lost
+ * node must not fail a rollout, but the rollout must not succeed either if no Pod has run the new template.
+ * @module
+ */
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { EntryResult } from "./assess_entries.ts";
 import type { EntryCache } from "./cache.ts";
@@ -6,10 +10,16 @@ import type { LiveObject } from "../live/mod.ts";
 import { type NodeLoss, NodeLossWatch } from "./pods/lost_nodes.ts";
 import { omitUnset, type WorkloadState } from "./pods/tracker.ts";
 
-/** An Argo Rollout has its own verdict, and nothing replaces a bare Pod. */
+/**
+ * The kinds for which lost nodes get no special treatment. An Argo Rollout reports its own health, and nothing replaces
+ * a bare Pod.
+ */
 const OTHER_KINDS = ["Rollout", "Pod"];
 
-/** Updates `cached.nodes`. Call it before the tracker. Returns the ms until the next update is needed. */
+/**
+ * Checks an unhealthy workload for lost nodes, and keeps the result in `cached.nodes`. Call it before updating the
+ * workload's `PodTracker`. Returns the ms until the next check is needed.
+ */
 export async function watchNodeLoss(
   cached: EntryCache,
   { entry, object, state }: EntryResult,
@@ -34,14 +44,15 @@ export async function watchNodeLoss(
   }, now);
 }
 
-/** Amends a result that has the tracker's facts. */
+/** Adjusts a workload's health result for its lost nodes. `result.pods` must already be set from the `PodTracker`. */
 export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, workload: WorkloadState): void {
   const { entry } = result;
   const { rollout, rolloutStartedAt = Infinity, isUnproven } = workload;
   const pods = result.pods = omitUnset({ ...result.pods!, lost: undefined });
   const hasProblem = pods.fault !== undefined || pods.restart !== undefined;
   const wasBlocked = entry.isPromoting || Date.parse(entry.promotedAt ?? "") >= rolloutStartedAt;
-  // The workload's own deadlines have kept running, so only the rollout's timeout counts after a wait for a node.
+  // The workload's own deadlines, such as `progressDeadlineSeconds`, kept running while it waited for a node. After
+  // such a wait, only the rollout's timeout counts.
   if (rollout && wasBlocked && !hasProblem && !workload.isHealthy && !OTHER_KINDS.includes(entry.kind)) {
     pods.isRoutine = true;
   }
@@ -50,7 +61,7 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
   result.message = `${result.message}; ${loss.message}`;
   result.pods = { ...pods, lost };
   if (loss.effect === "None" || hasProblem) return;
-  // As under Kubernetes' own count for a DaemonSet that does not tolerate it, a lost node needs no Pod.
+  // A DaemonSet needs no Pod on a lost node. Kubernetes counts the same way if the Pods do not tolerate the node.
   if (loss.effect === "Complete" && entry.kind === "DaemonSet") {
     result.state = "Healthy";
     return;
@@ -67,7 +78,10 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
   if (!isTolerated && rollout) result.isPromoting = true;
 }
 
-/** A rollout waits for lost nodes without a timeout, unless it also waits for an object that has no such excuse. */
+/**
+ * Clears `isPromoting` on the workloads that wait for lost nodes, if the rollout also waits for an unhealthy object for
+ * another reason. The rollout's timeout then applies, whereas a wait for lost nodes alone has none.
+ */
 export function awaitLostNodes(results: readonly EntryResult[]): void {
   const blocked = results.filter(({ isPromoting, pods }) => isPromoting && pods?.lost);
   const hasOtherWait = blocked.length > 0 &&

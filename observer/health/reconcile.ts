@@ -232,7 +232,8 @@ function toInventoryEntries(entries: InventoryHealth["entries"], now: number): A
       ...detail,
       cause,
       isStarting: assessed.isStarting || undefined,
-      // A following root can have 10,000 such entries, and they must fit in one request.
+      // Children with ignored health get no `lastHealthy`. A following root can have 10,000 of them, and its inventory
+      // must fit in one request.
       lastHealthy: entry.group === GROUP && hasHealthPrefix(message, "Ignored") ? undefined : lastHealthy,
       hasOutdatedPods,
       isPromoting: assessed.isPromoting || undefined,

@@ -60,7 +60,11 @@ export async function serveAndAnnounce(ctx: RoleContext, inspector: Inspector, l
       listener ??= keys && await startListener(listen, keys, inspector, logger);
       problem = undefined;
     } catch (error) {
-      if (!problem) logger.error("Cannot listen, so live objects and logs are unavailable", error, { listen });
+      if (!problem) {
+        logger.error("Cannot listen on the --inspect-listen address, so live objects and logs are unavailable", error, {
+          listen,
+        });
+      }
       const { message } = ((error as Error).cause ?? error) as Error;
       problem = `it cannot listen on ${listen}: ${message}; check --inspect-listen`;
     }
@@ -73,7 +77,10 @@ export async function serveAndAnnounce(ctx: RoleContext, inspector: Inspector, l
       delayMs = RETRY_MS;
       if (!signal.aborted && clock.monotonic() - renewedAt > 2 * LEASE_SECONDS * 1000) {
         renewedAt = clock.monotonic();
-        logger.error("Cannot announce the address in its Lease, so live objects and logs may be unavailable", error);
+        logger.error(
+          "Cannot announce the observer's address in its Lease, so live objects and logs may be unavailable",
+          error,
+        );
       }
     }
     await changed.promise.finally(clock.after(delayMs, wake));

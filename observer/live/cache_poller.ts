@@ -7,9 +7,11 @@ const SWEEP_MS = 1_000;
 type Check = () => boolean;
 
 /**
- * Holds at most one check per key. A check costs far less than a reconcile, so it can run much more often. Its interval
- * doubles up to one second. It then shares one timer with the others, because a timer costs more than a check, and every
- * Release in the controller's backlog has one.
+ * Polls at most one check per key, and enqueues the key once its check is true. A check costs far less than a
+ * reconcile, so it can run much more often.
+ *
+ * The interval of a check doubles up to one second. From then on, the check shares one timer with the others, because a
+ * timer costs more than a check, and every Release in the controller's backlog has a check.
  */
 export class CachePoller {
   readonly #cancels = new Map<string, () => void>();

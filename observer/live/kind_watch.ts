@@ -45,7 +45,10 @@ export class KindWatch {
     readonly resource: Resource,
     private readonly clock: Clock,
     private readonly handler: KindHandler,
-    /** Only `Owned` objects have the owner label. `Foreign` ones are another tool's own, and are never polled. */
+    /**
+     * Which objects are watched. Only `Owned` objects have the owner label. `Foreign` ones are another tool's own
+     * resources, such as Argo CD Applications, and are never polled.
+     */
     private readonly objects: "Owned" | "Observed" | "Foreign" = "Owned",
   ) {}
 
@@ -114,7 +117,8 @@ export class KindWatch {
   #listScopes({ namespace, name }: EntryKey): WatchScope[] {
     const scopes = this.resource.namespaced ? [{}, { namespace }, { namespace, name }] : [{}, { name }];
     if (this.objects === "Owned") return scopes;
-    // Without the label selector, a cluster-wide watch caches every object of a namespaced kind.
+    // These watches have no label selector. `Observed` objects of a namespaced kind are therefore not watched
+    // cluster-wide, which would cache every object of that kind.
     return (this.objects === "Observed" ? scopes.slice(-2) : scopes.slice(0, -1)).map((scope) => ({
       ...scope,
       unlabeled: true,

@@ -79,7 +79,10 @@ export class LiveObjects {
   readonly #stop: () => void;
   #hub: LiveObjects | undefined;
 
-  /** @param source `Foreign` if the entries come from no inventory, and name another tool's own objects */
+  /**
+   * @param source `Foreign` if the watched entries are not from an inventory, but name another tool's own resources,
+   * such as Argo CD Applications
+   */
   constructor(
     readonly targets: Targets,
     readonly clock: Clock,

@@ -99,7 +99,8 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
         heartbeat.sender.expect(key);
         return schedule.run(key, (changedAt) => reconciler.reconcile(key, changedAt, signal));
       },
-      // A ReleaseSet changes the source for each update. A reconcile before its rollout would only repeat the old result.
+      // A change of `spec.source`, which a ReleaseSet makes for each update, is deferred until the Release controller
+      // has seen it. An earlier reconcile would only repeat the old result.
       deferUpdate: (old, { metadata, spec, status }) =>
         status?.observedGeneration === old.metadata.generation && !metadata.deletionTimestamp &&
         !equalJson(old.spec.source, spec.source) &&

@@ -12,13 +12,16 @@ export interface PodSample {
   name: string;
   /** A `Disrupted` Pod is being deleted, was evicted or has lost its node. */
   state: "Ready" | "NotReady" | "Unscheduled" | "Disrupted";
-  /** Unset before the Pod is scheduled, and once it has ended. */
+  /** The name of the Pod's node. It is unset before the Pod is scheduled, and once the Pod has ended. */
   node?: string | undefined;
   /** Whether its node has stopped reporting. */
   isLost: boolean;
   /** Whether no kubelet has written its status yet. */
   isUnreported: boolean;
-  /** Whether it lacks a node or has not mounted its claims, as when a lost node has them. */
+  /**
+   * Whether the Pod is unscheduled or has not mounted its PersistentVolumeClaims. It may then be waiting for a lost
+   * node, to which the volumes are still attached.
+   */
   mayAwaitNode: boolean;
   /** The hash of its template. */
   revision: string;
@@ -97,14 +100,20 @@ function readState(pod: JsonObject, containers: readonly JsonObject[]): PodSampl
   return showsLostNode(pod, containers) ? "Disrupted" : "NotReady";
 }
 
-/** For a node that stops reporting, the node controller changes the Ready condition and not the containers' statuses. */
+/**
+ * Whether the Pod's status shows that its node has stopped reporting. The node controller then changes the Pod's Ready
+ * condition, but leaves its containers marked as ready.
+ */
 function showsLostNode(pod: JsonObject, containers: readonly JsonObject[]): boolean {
   return getString(pod, "status", "reason") === "NodeLost" ||
     (containers.length > 0 && containers.every(({ ready }) => ready) && !matchCondition(pod, "Ready", "True") &&
       matchCondition(pod, "Ready", "False")?.reason !== "ReadinessGatesNotReady");
 }
 
-/** The kubelet creates the sandbox after it has mounted the volumes. */
+/**
+ * Whether a pending Pod may be waiting to mount a PersistentVolumeClaim. A missing sandbox is the sign, because the
+ * kubelet creates the sandbox only after it has mounted the volumes.
+ */
 function awaitsClaim(pod: JsonObject): boolean {
   return getString(pod, "status", "phase") === "Pending" &&
     matchCondition(pod, "PodReadyToStartContainers", "False") !== undefined &&

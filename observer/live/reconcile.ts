@@ -200,12 +200,12 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
     return { after, isInBacklog };
   }
 
-  /** Sets the condition to Unknown if the hub keeps rejecting the results. */
+  /** Sets the condition to Unknown if the hub keeps rejecting the writes of results, and rethrows the error. */
   async #reportError({ key, release, entries }: ObserverContext<Cache>, error: unknown): Promise<never> {
     const message = this.#failures.record(key, error, this.deps.clock.monotonic());
     if (message) {
       const report = this.observer.reportUnknown(release, entries, unknownCondition("WriteFailed", message));
-      // The log has the first error, which is the more useful one.
+      // A failure of this write is ignored. The original error is more useful, and is thrown so that it is logged.
       await report.writeCondition().then(() => this.markAssessed(key), () => {});
     }
     throw error;

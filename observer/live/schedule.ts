@@ -4,7 +4,10 @@ import { CachePoller } from "./cache_poller.ts";
 
 /** The longest time for which a change waits for an apply, which may hang or never be recorded. */
 export const APPLY_WAIT_MS = 5_000;
-/** The longest time for which a new spec waits for the Release controller, which can have a backlog or be down. */
+/**
+ * The longest time for which the observer defers a new spec until the Release controller has seen it. That controller
+ * can have a backlog or be down.
+ */
 const MAX_DEFERRAL_MS = 30_000;
 
 interface ScheduleOptions {
@@ -53,8 +56,9 @@ export class Schedule {
   }
 
   /**
-   * Records a change once `isDue` is true, or after {@link MAX_DEFERRAL_MS}. An earlier reconcile covers it.
-   * Returns false, and does nothing, while the Release is being reconciled.
+   * Defers a change of the Release until `isDue` is true, or for at most {@link MAX_DEFERRAL_MS}. If the Release is
+   * reconciled earlier, that reconcile handles the change. Returns false, and does nothing, while the Release is being
+   * reconciled.
    */
   defer(key: string, isDue: () => boolean): boolean {
     if (this.#running.has(key)) return false;

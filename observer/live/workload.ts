@@ -78,14 +78,18 @@ export async function listPods(client: KubeClient, workload: LiveObject, signal:
       ...next && { continue: next },
     });
     const own = page.items.filter((pod) => belongsTo(pod, workload)).map(samplePod);
-    // Pods below a partition run an earlier template. A lost one still holds up the others.
+    // Pods below a StatefulSet's partition are omitted, because they run an earlier template. One on a lost node is
+    // kept, because it still blocks the update of the others.
     samples.push(...own.filter(({ revision, isLost }) => !partition || isLost || revision === updateRevision));
     next = page.metadata.continue;
   } while (next);
   return samples;
 }
 
-/** A selector can also match the Pods of a Job or of another workload. */
+/**
+ * Whether the workload owns the Pod, directly or through a ReplicaSet. Its selector is not enough, because that can
+ * also match the Pods of a Job or of another workload.
+ */
 function belongsTo({ metadata }: LiveObject, workload: LiveObject): boolean {
   const hasReplicaSets = workload.kind === "Deployment" || workload.kind === "Rollout";
   return (metadata.ownerReferences ?? []).some(({ kind, name, uid }) =>

@@ -81,7 +81,10 @@ export function deploysCommits({ metadata, spec }: Release): boolean {
   return spec.desiredState !== "Retired" && !metadata.deletionTimestamp && !spec.observeOnly;
 }
 
-/** Whether the Release only observes, but answers for commits: a root has converted it, or a switch has left it to no tool. */
+/**
+ * Whether the Release only observes, but still has results for commits. That is so if a root has converted it from Argo
+ * CD or Flux, or if a switch has left it with no tool that deploys it.
+ */
 export function awaitsOtherDeployer(release: Release): boolean {
   return isObservedApplication(release) || readDeployer(release).type === "Neither";
 }

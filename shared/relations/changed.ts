@@ -106,8 +106,8 @@ export class Changes {
   }
 
   /**
-   * Whether the application was created after the commit's fetch, and nothing shows that the commit changes it. Its first
-   * attempt then has this commit only because that was the head.
+   * Whether the application was created after the commit was fetched, and nothing shows that the commit changes it. Its
+   * first rollout then includes the commit only because the commit was the head of the branch at the time.
    */
   isOnlyStartedAt(application: Application, age: number): boolean {
     const set = isSet(application) ? undefined : this.view.findSet(application);

@@ -43,9 +43,15 @@ export interface CommitQuery {
   only?: readonly string[] | undefined;
   /** Adds rows for the problems of the other applications. */
   hasWarnings?: boolean;
-  /** Omits the Releases and sets that have no Render of the commit, and so are not known to be suppliers. */
+  /**
+   * Omits the Releases and sets that may supply values to others, but have no Render of the commit that would confirm
+   * it.
+   */
   omitsPossibleSuppliers?: boolean;
-  /** Omits the applications that were created later and that the commit does not change. A wait needs their results. */
+  /**
+   * Omits the applications that were created after the commit and that it does not change. `convoy wait` needs their
+   * results, and so must not omit them.
+   */
   omitsLaterApplications?: boolean;
 }
 
@@ -136,7 +142,10 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
   return [...rows, ...listRemoved(scope, family, only)];
 }
 
-/** A step has waited for its Pods, or for the shorter `soak` that replaces that wait. */
+/**
+ * Whether the commit has passed the step of the Release's set while the Release's Pods are still settling. The step has
+ * then already waited for those Pods, or for the shorter `soak` that replaces that wait.
+ */
 function hasPassedStep(scope: CommitScope, application: Application): boolean {
   if (isSet(application) || scope.age === undefined || !application.status?.history?.some((row) => row.isSettling)) {
     return false;

@@ -61,7 +61,8 @@ export async function readStandIn(
     isSet(application) ? undefined : application,
   );
   if (!query.result) return standIn;
-  // Only the Releases know why a step has failed, or has moved on without a result, and whether their clusters still have the commit.
+  // For these results, the set's Releases are loaded too. Only they show why a step has failed or has moved on without
+  // a result, and whether their clusters still have the commit.
   const isOpen = (attempt: Attempt): boolean =>
     attempt.results.some((result) => result === "Replaced" || result === "Failed" || result === "Succeeded") &&
     findLastAge(branch!, attempt) <= age;

@@ -31,7 +31,8 @@ export function findStandIn(changes: Changes, application: Application, age: num
   const read = changes.findReadAge(application);
   const parent = view.releases.get(getOwner(application)?.release ?? "");
   const heldBy = parent && awaitsParent(application, parent) ? changes.getLog(parent) : undefined;
-  // The conditions of a child then describe the commit that its parent cannot render.
+  // A commit that the parent cannot render also replaces earlier ones while the child waits for the parent, because the
+  // child's conditions then describe that commit.
   const replaces = (one: number): boolean =>
     changes.withGuesses.isKnownToChange(application, one) ||
     (heldBy?.isAwaited(one) === true && heldBy.findError(one) !== undefined);
@@ -71,7 +72,10 @@ export function findStandIn(changes: Changes, application: Application, age: num
   };
 }
 
-/** Whether the child holds a commit back, because that may change its manifest. */
+/**
+ * Whether the child waits for its parent before it deploys a commit, because the commit may change the child's
+ * manifest.
+ */
 export function awaitsParent(child: Application, parent: Release): boolean {
   const { message = "" } = findCondition(child.status?.conditions, isSet(child) ? "RolloutSucceeded" : "Applied") ?? {};
   return parseAwaitedParent(message) === keyOf(parent);

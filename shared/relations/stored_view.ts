@@ -95,7 +95,10 @@ export class StoredHub {
     for (const member of items) this.releases.set(keyOf(member), member);
   }
 
-  /** Reads a set and its Releases. It reads everything only if other Releases can supply or generate their inputs. */
+  /**
+   * Reads a set and its Releases. It reads all other applications only if they could supply or generate inputs of the
+   * set or its Releases.
+   */
   async loadSet({ metadata }: ReleaseSet): Promise<void> {
     const set = await this.client.get<ReleaseSet>(RELEASE_SETS, metadata, { signal: this.signal });
     await this.loadManagers(set);

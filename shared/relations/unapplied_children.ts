@@ -18,15 +18,18 @@ import type { CommitResult } from "./results/states.ts";
 
 /** What a manifest says about the files that its application reads. */
 interface Reads {
-  /** The files and directories of the branch that it names. */
+  /** The files and directories of the branch that the manifest names. */
   paths: string[];
   /** The other settings that can lead to further files, such as the clusters of a set. */
   selection: string;
 }
 
 /**
- * Returns the parent's result if a commit up to this one adds a child, or moves it to other files, and the parent has yet
- * to apply that. `status.childReads` has the files that such a child will read. Until that covers the commit, it waits.
+ * Returns a result for the parent if it has yet to apply the manifest of a child that will read the commit's files.
+ * That happens if this commit or an earlier one adds the child, or points it to other files.
+ *
+ * The parent's `status.childReads` lists the files that such a child will read. Until that field covers the commit, the
+ * result is `Waiting`.
  */
 export async function findUnappliedChild(scope: CommitScope, parent: Release): Promise<CommitResult | undefined> {
   const { view, age } = scope;
@@ -69,7 +72,10 @@ export async function findUnappliedChild(scope: CommitScope, parent: Release): P
   return undefined;
 }
 
-/** Returns undefined if the manifest reads no files of the branch, whether directly or through children. */
+/**
+ * Returns which files of the branch a child's manifest reads, or undefined if it reads none, either directly or through
+ * its own children.
+ */
 function describeReads(scope: CommitScope, manifest: Application): Reads | undefined {
   const { metadata, kind } = manifest;
   try {
@@ -78,7 +84,8 @@ function describeReads(scope: CommitScope, manifest: Application): Reads | undef
       .filter((spec) => !spec.observeOnly && spec.desiredState !== "Retired")
       .map((spec) => ({ metadata, spec: { ...spec, render: spec.render ?? {} } }) as Release);
     const items = set && releases.length > 0 ? listItemPaths(scope, set) : [];
-    // A path such as that of an item has no fixed part, and the patterns say more.
+    // A templated path, such as an item's, may have no fixed part and so become ".". The items' patterns are more
+    // precise, and replace it.
     const isVague = items.length > 0 && hasSetExpression(releases[0]!.spec.source.git?.path ?? "");
     const named = releases.flatMap((one) => scope.changes!.listPaths(one)).filter((path) => path !== "." || !isVague);
     const paths = [...named, ...items];
@@ -96,7 +103,10 @@ function describeReads(scope: CommitScope, manifest: Application): Reads | undef
   }
 }
 
-/** A GitRepository that the parent has yet to apply can follow the branch. */
+/**
+ * Whether the Release names a GitRepository that does not exist. The parent may have yet to apply that GitRepository,
+ * and it may follow the commit's branch.
+ */
 function lacksRepository({ view }: CommitScope, release: Release): boolean {
   return release.spec.source.git !== undefined && !view.repositories.get(keyOf({ metadata: getSourceRef(release) }));
 }

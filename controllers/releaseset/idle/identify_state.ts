@@ -1,9 +1,16 @@
-/** Ignores the status fields of Clusters and sources that change with the work of other sets. @module */
+/**
+ * Computes digests that show whether a Cluster or a source has changed in a way that matters to an idle set. They omit
+ * the status fields that change with the work of other sets, such as `lastFetchTime`.
+ * @module
+ */
 import { hash } from "node:crypto";
 import type { ClusterStatus, SourceStatus } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 
-/** Only a set with a pending sync request reads `handledSyncRequests`, and such a set polls. */
+/**
+ * The status fields of a source that an idle set does not read. A set reads `handledSyncRequests` only while it has a
+ * pending sync request, and then it polls instead of being idle.
+ */
 const SOURCE_FIELDS: (keyof SourceStatus)[] = ["lastFetchTime", "handledSyncRequests"];
 const CLUSTER_FIELDS: (keyof ClusterStatus)[] = ["releases", "untracked", "lastProbeTime", "handledSyncRequest"];
 
@@ -17,7 +24,7 @@ const UNREAD_FIELDS = new Map<string | undefined, readonly string[]>([
 
 const digests = new WeakMap<object, string>();
 
-/** Returns a digest of a Cluster or a source without those fields. Any other value is returned as it is. */
+/** Returns a digest of a Cluster or a source, without its `UNREAD_FIELDS`. Any other value is returned as it is. */
 export function identifyState(value: unknown): unknown {
   const object = value as Unstructured;
   const unread = UNREAD_FIELDS.get(object?.kind);

@@ -1,4 +1,8 @@
-/** Covers the inputs of a reconcile that are in no informer cache: the clock, artifacts and the set's own caches. @module */
+/**
+ * Decides how long a set can go without a reconcile. It checks the inputs whose changes no informer cache shows: the
+ * clock, artifacts and the set's own caches.
+ * @module
+ */
 import { clusterKey, durationMs, pendingSetFetch } from "../../../shared/api/mod.ts";
 import { nextWindowChange } from "../../../shared/api/releaseset/mod.ts";
 import { readReachability } from "../../../shared/releaseset/members/member_state.ts";
@@ -9,8 +13,9 @@ import type { Pass } from "../load.ts";
 import type { CurrentInputs } from "../revisions/current_inputs.ts";
 
 /**
- * Returns the next time at which the clock can change the decision of a set that is not busy, in ms since the epoch. It is
- * undefined if the set must keep polling. Every use of the time in the planner needs an entry here, or a `requeueAt`.
+ * Returns the next time at which the passing of time alone can change the decision of a set that is not busy, such as
+ * the expiry of a pin. The time is in ms since the epoch. Returns undefined if the set must keep polling.
+ * Whenever the planner depends on the current time, it must set `requeueAt` or have its deadline listed here.
  */
 export function findIdleDeadline(
   deps: SetDeps,
@@ -40,11 +45,11 @@ function needsPolling({ set, cache }: Pass, { sources }: CurrentInputs, { addedS
   return soakTimer.isRunning || addedSince !== undefined ||
     // Recent and rejected writes expire.
     writer.written.size > 0 || writer.rejected.size > 0 ||
-    // The sweep ignores the sync requests that sources have handled.
+    // Only a poll notices that a source has handled the set's sync request, because the sweep ignores that field.
     pendingSetFetch(set) !== undefined ||
-    // The set keeps its previous inputs during a short wait.
+    // During a brief wait for a source, the set keeps its previous inputs, so it must read them again soon.
     sources.isBrief === true ||
-    // The next reconcile continues with these pins.
+    // The set is still pinning the sources of its Releases in place, and the next reconcile continues that.
     sourceCache.inPlace !== undefined ||
     // An artifact can become readable without a change of its source.
     differences.hasUnknown || sources.pins.values().some((pin) => "message" in pin);

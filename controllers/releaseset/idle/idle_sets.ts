@@ -1,4 +1,8 @@
-/** Replaces the polls of idle sets with one sweep, which enqueues a set only if a reconcile could have another result. @module */
+/**
+ * Saves idle ReleaseSets from polling. One periodic sweep checks them all, and enqueues a set only if a reconcile could
+ * have a different result than the last one.
+ * @module
+ */
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
@@ -6,12 +10,18 @@ import type { Action, Enqueue } from "../../../shared/kube/controller/mod.ts";
 import type { SetDeps } from "../deps.ts";
 import { type Read, ReadRecorder } from "./read_recorder.ts";
 
-/** The interval of the sweep and of slow polls. Together with the delay of a Release's own status, it must stay below 10 s. */
+/**
+ * The interval of the sweep, and of the polls of a set that is not busy. This interval plus the delay with which a
+ * Release updates its own status must stay below 10 s.
+ */
 export const IDLE_MS = 7_000;
 
 /** The result of a reconcile. */
 export type Outcome = Action & {
-  /** Until this time, only changed inputs can change the result. In ms since the epoch, and unset if the set must poll. */
+  /**
+   * The time until which another reconcile would have the same result unless an input changes, in ms since the epoch.
+   * It is unset if the set must poll.
+   */
   idleUntil?: number;
 };
 
@@ -27,7 +37,10 @@ export class IdleSets {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Returns the dependencies that a reconciler must use. A new one does not compile until it is classified here. */
+  /**
+   * Wraps the reconciler's dependencies so that its reads from caches are recorded. The reconciler must use the result.
+   * A new member of `SetDeps` is a compile error until it is listed here.
+   */
   track(deps: SetDeps): SetDeps {
     const recorder = this.#recorder;
     const { heartbeats, checks, dataWatches, previewRenderer } = deps;
@@ -54,7 +67,7 @@ export class IdleSets {
         forget: (key) => checks.forget(key),
         reader(set, find) {
           const read = checks.reader(set, find);
-          // A check stops when nothing reads it.
+          // A check stops when nothing reads its result, so a set that reads one must keep polling.
           return (request) => (recorder.discard(), read(request));
         },
       },
@@ -66,9 +79,9 @@ export class IdleSets {
           return version;
         },
       },
-      // Each new result enqueues its set.
+      // Previews need no tracking, because each new preview enqueues its set.
       previewRenderer,
-      // These change a result only after a request, which `ReadRecorder` notices.
+      // These need no tracking. They affect a result only after an API request, which `ReadRecorder` notices.
       client: deps.client,
       writeCache: deps.writeCache,
       events: deps.events,
@@ -89,7 +102,7 @@ export class IdleSets {
     return { await: "change" };
   }
 
-  /** Omits the idle sets whose reads are still current. */
+  /** Returns the sets that may need a reconcile, which are all but the idle ones whose inputs have not changed. */
   selectAffected(sets: readonly ReleaseSet[]): ReleaseSet[] {
     const isCurrent = this.#recorder.startCheck();
     return sets.filter((set) => !this.#sets.get(keyOf(set))?.reads.every(isCurrent));

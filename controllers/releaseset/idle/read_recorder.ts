@@ -6,23 +6,32 @@ import { identifyState } from "./identify_state.ts";
 type Argument = string | KubeObject | undefined;
 
 export interface Read {
-  /** Identifies the cache, its member and the arguments. */
+  /** Identifies the read by the name of the cache, the property or method, and the arguments. */
   id: string;
   repeat(): unknown;
-  /** Holds the values of {@link identifyState}. A list is stored as a Set, because a resync changes its order. */
+  /**
+   * The result of the read, after {@link identifyState}. A list is stored as a Set, because a resync of the informer
+   * changes its order.
+   */
   result: unknown;
 }
 
-/** Members that read no state. */
+/** The properties and methods of a cache that read no changing state, and so are not recorded. */
 const CONSTANT_MEMBERS = new Set(["addIndex", "resource"]);
 
 export class ReadRecorder {
-  /** `reads` is undefined once the task has ended, or has used anything that cannot be repeated. */
+  /**
+   * The reads of the running task. `reads` becomes undefined when the task ends, or when it uses an input whose read
+   * cannot be repeated.
+   */
   readonly #task = new AsyncLocalStorage<{ reads: Set<Read> | undefined }>();
   /** The latest result of each read, by ID. Sets share it, because many of them read the same Clusters and sources. */
   readonly #latest = new Map<string, Read>();
 
-  /** Runs `task`. `reads` is undefined if it has sent a request or called `discard`. */
+  /**
+   * Runs `task`, and returns its result and its reads from the tracked caches. `reads` is undefined if the task has
+   * sent an API request or called `discard`.
+   */
   async record<T>(task: () => Promise<T>): Promise<{ result: T; reads: Read[] | undefined }> {
     const log: { reads: Set<Read> | undefined } = { reads: new Set() };
     try {
@@ -33,7 +42,7 @@ export class ReadRecorder {
     }
   }
 
-  /** Notes that the running task depends on more than the tracked caches. */
+  /** Discards the reads of the running task. Call it when the task depends on more than the tracked caches. */
   discard(): void {
     const log = this.#task.getStore();
     if (log) log.reads = undefined;
@@ -66,7 +75,10 @@ export class ReadRecorder {
     return (...args) => this.#read(name, args, () => read(...args)) as R;
   }
 
-  /** Returns a test of whether a read is still current, which repeats each shared read once. Use it without awaiting. */
+  /**
+   * Returns a function that tests whether a read would still give the same result. A read that several sets share is
+   * repeated only once, so do not keep the function across an `await`.
+   */
   startCheck(): (read: Read) => boolean {
     this.#latest.clear();
     return (read) => {

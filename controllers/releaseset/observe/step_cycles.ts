@@ -46,7 +46,7 @@ export class StepCycles {
         if (blockers.includes(start)) {
           return `these Releases wait for each other through the order of their sets' clusters: ` +
             `${[...path, awaited.name, start.metadata.name].join(" -> ")}. ` +
-            "Order the clusters alike in spec.strategy.steps, or change dependsOn or clusterWave";
+            "Give the clusters the same order in each set's spec.strategy.steps, or change dependsOn or clusterWave";
         }
         for (const next of [...blockers, ...awaited.release && isWaiting(awaited.release) ? [awaited.release] : []]) {
           if (seen.has(keyOf(next))) continue;

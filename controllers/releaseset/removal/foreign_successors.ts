@@ -40,7 +40,10 @@ export async function waitForForeignSuccessors(
   };
 }
 
-/** Whether an ancestor has yet to start a wave. That wave can contain the successor, and waits for the set's step. */
+/**
+ * Whether the set's parent, or a parent above it, has a wave that has not started. That wave may contain the Release
+ * that will take over the objects, and it cannot start before the set's step has finished.
+ */
 async function hasWaitingWave(peers: RecordedPeers, set: ReleaseSet | undefined): Promise<boolean> {
   const ancestors = new Set([set && getOwner(set)?.release]);
   for (const key of ancestors) {

@@ -99,7 +99,8 @@ export class RemovedItems {
       // The step does not wait for a deletion that needs a user, or that waits for a possible new name of the Release.
       // That new Release may belong to a later revision, which the step starts only after it has finished this one.
       if (this.#checkReleases(state)?.needsUser || releases.some((r) => removal.undecided?.has(r))) return state;
-      // What postpones a deletion, such as a later wave of the parent, can be waiting for this step.
+      // The step does not wait for a postponed deletion either. The cause of the delay, such as a later wave of the
+      // parent, may itself be waiting for this step.
       if (releases.every((r) => isDeletionPostponed(r) && !r.metadata.deletionTimestamp)) return state;
       return { ...state, health: state.health === "Failed" ? "Failed" : "Progressing", rolledOutAt: undefined };
     });
@@ -155,7 +156,7 @@ export class RemovedItems {
     for (const { metadata, spec } of removal.undecided ?? []) {
       if (this.#byCluster.has(spec.cluster.name)) continue;
       const message =
-        `The deletion of ${metadata.name} waits until the new Clusters are reachable, because one may be its cluster`;
+        `The deletion of ${metadata.name} waits until the new Clusters are reachable, because one may be its cluster under a new name`;
       waits.push({ reason: "WaitingForSuccessor", message });
     }
     return { ...result, pending: describeBlocked(removal, this.clusters, plan) ? undefined : summarizeWaits(waits) };

@@ -108,7 +108,10 @@ export class InputReader {
     };
   }
 
-  /** The ConfigMaps may have been changed together with the set, or just before a sync request. */
+  /**
+   * Reads the ConfigMaps that `spec.overrides` names. It bypasses the cache after a spec change or a sync request,
+   * because a user may have changed the ConfigMaps at the same time.
+   */
   async #readOverrides(deps: SetDeps, { metadata, spec }: ReleaseSet, signal: AbortSignal): Promise<DataObjects> {
     const basis = `${metadata.generation} ${metadata.annotations?.[SYNC_REQUESTED_AT]}`;
     const names = spec.overrides?.flatMap(({ configMap }) => configMap?.name ?? []) ?? [];

@@ -13,7 +13,10 @@ import type { Fleet } from "../fleet.ts";
 
 const MAX_OTHERS = 3;
 
-/** Sets `deployed` in the steps of which a cluster lacks the step's revision, and `madeBy` in the history of the others. */
+/**
+ * Returns the steps with `deployed` set in each step in which a cluster does not run the step's revision. For a step
+ * whose clusters all run it, this sets `madeBy` in the step's latest history entry instead.
+ */
 export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet, plan: Plan): StepStatus[] {
   const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
   return steps.map(({ deployed: _, ...status }) => {
@@ -21,7 +24,8 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
     if (!revision) return status;
     const clusters = (byStep.get(step) ?? []).map(([cluster]) => fleet.find(revision, cluster)!.members)
       .filter((members) => members.length > 0);
-    // Many revisions can give a cluster the same content. It keeps the name under which the step has shown it last.
+    // Several revisions can give a cluster the same Release specs. Of those, the cluster is counted under the one that
+    // is latest in the step's history.
     const entries = plan.progress.history.filter((entry) => entry.step === step).reverse();
     const earlier = [...new Set(entries.map((entry) => entry.revision))];
     const found = clusters.map((members) => members.filter(isDeployed)).filter((members) => members.length > 0)
@@ -44,7 +48,10 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
   });
 }
 
-/** Returns the commit of the Releases' latest rollout, unless one of them is named after a commit of the revision itself. */
+/**
+ * Returns the commit of the most recent rollout among these Releases, for `madeBy`. Returns undefined if the version of
+ * any of them is the revision's own commit, or if the revision does not have exactly one Git source.
+ */
 function findMakingCommit(
   { progress }: Plan,
   id: string,
@@ -70,14 +77,18 @@ function isDeployed({ live }: ObservedMember): boolean {
   return live !== undefined && (live.spec.observeOnly === true || activeRender(live.status) !== undefined);
 }
 
-/** Returns the digest of the set's content from which the Release's latest rollout was rendered. */
+/** Returns the digest of the spec, as the set generated it, from which the Release's latest rollout was rendered. */
 function readDeployedContent({ live }: ObservedMember): string | undefined {
-  // The Renders that earlier versions of Convoy stored can lack it, and an observing Release rolls out nothing.
+  // The annotation is the fallback. Renders that earlier versions of Convoy stored can lack `setContent`, and an
+  // observing Release rolls out nothing.
   const rendered = live!.spec.observeOnly ? undefined : activeRender(live!.status)?.setContent;
   return rendered ?? live!.metadata.annotations?.[SET_REVISION];
 }
 
-/** The spec alone proves nothing, because the Release may wait, fail to render it, or have rolled back. */
+/**
+ * Whether the Release has rolled out the revision. Having the revision's spec is not enough, because the Release may be
+ * waiting, may have failed to render it, or may have rolled back.
+ */
 function hasRevision(member: ObservedMember): boolean {
   return member.digest !== undefined && readDeployedContent(member) === member.digest ||
     member.current && (member.renderRef !== undefined || member.live!.spec.observeOnly === true);

@@ -107,7 +107,8 @@ export function addRevision(
   const shown = listShownSources(before);
   if (shown.length > 0) {
     noteSources(added, before?.sources ?? []);
-    // Snapshots are named after their files, so those of a retained revision are used again, with their commits.
+    // A retained revision has returned, as after a revert. Git snapshots are named after their files, so it reuses its
+    // old snapshots, which have the old commits. `original` records those.
     if (before?.renderRef) added.original = before.original ?? { createdAt: before.createdAt, sources: shown };
     for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= shown;
   }
@@ -118,7 +119,10 @@ function isSameImage(a: Sources[number], b: Sources[number]): boolean {
   return a.name === b.name && a.artifact === b.artifact && a.reference === b.reference;
 }
 
-/** @param isPreferred selects the images that come first if not all fit */
+/**
+ * Truncates the sources to at most `MAX_IMAGES` images and `MAX_SOURCES` others.
+ * @param isPreferred selects the images to keep first if there are too many
+ */
 function limitSources(sources: Sources, isPreferred: (image: Sources[number]) => boolean): Sources {
   const images = sources.filter(isImage);
   if (images.length > MAX_IMAGES) images.sort((a, b) => Number(isPreferred(b)) - Number(isPreferred(a)));

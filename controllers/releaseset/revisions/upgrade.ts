@@ -50,7 +50,10 @@ function digestContent(content: DesiredRelease["content"], pins: SourcePins): st
   return "message" in pin ? undefined : pinMovingSources(content, pin).digest;
 }
 
-/** Gives the newest revision the progress of such a rollout. Returns for each step whether it was finished. */
+/**
+ * Copies the progress of a rollout that an earlier version of Convoy started to the newest revision. Returns for each
+ * step whether it had finished.
+ */
 export function convertLegacyRollout(set: ReleaseSet, progress: Progress, now: number): boolean[] {
   const { startedAt, finishedAt, steps = [] } = set.status!;
   progress.revisions[0]!.createdAt = startedAt ?? progress.revisions[0]!.createdAt;

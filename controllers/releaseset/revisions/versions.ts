@@ -45,7 +45,7 @@ export function withRunningVersions(
     );
     const next = merge(rollouts.map(({ items }) => items));
     const rollout = phase && { items: next.slice(0, MAX_STEP_VERSIONS), phase };
-    // What a rollout replaces must not be cut off either.
+    // The versions that a rollout replaces come first, so that truncating the list does not drop them.
     if (all.length > MAX_STEP_VERSIONS) all.sort((a, b) => Number(next.includes(a)) - Number(next.includes(b)));
     const running = all.slice(0, MAX_STEP_VERSIONS);
     const unlisted = releases.reduce(

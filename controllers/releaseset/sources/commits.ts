@@ -3,8 +3,8 @@
  * snapshot: a copy of the followed GitRepository that is fixed at that commit. It is in the same namespace as the
  * original, whose stored files it gets and whose Secrets it references. A remote base that has moved also leads to a new snapshot.
  *
- * The sets of the original's namespace share the snapshot of a commit. Those with dependencies have their own, because
- * the dependencies are part of a snapshot, and so have those of pull requests.
+ * The sets in the original's namespace share one snapshot for each commit. A set has its own snapshots for pull
+ * requests, and for sources with dependencies, because the dependencies are part of a snapshot.
  *
  * @module
  */
@@ -58,7 +58,10 @@ const BASELINE = "convoy.kumodo.io/baseline-commit";
 /** Limits each list in `status.reads`, in characters. */
 const MAX_READS_LENGTH = 4_096;
 
-/** The versions of followed repositories for which a set has created the shared snapshot. A cache shows it only later. */
+/**
+ * The cached versions of followed GitRepositories for which a set has already created the shared snapshot. This bridges
+ * the time until the informer cache shows that snapshot.
+ */
 const sharedVersions = new WeakSet<GitRepository>();
 
 /**
@@ -220,7 +223,8 @@ export async function resolveCommits(
     };
     // If each cluster has its own directory, there can be as many snapshots as clusters, so the last match is tried first.
     const last = sourceCache.snapshots.get(key);
-    // A shared snapshot that the set has joined since can be older than the pinned one.
+    // The pinned snapshot is tried before the other candidates, because a shared snapshot that the set has started to
+    // use since then can be older.
     const pinned = uses.newest?.get(key);
     const name = last?.digest === digest ? last.name : pinned && "value" in pinned && pinned.value;
     const known = name && snapshotsByKey.get(`${source.metadata.namespace}/${name}`);

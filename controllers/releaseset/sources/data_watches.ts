@@ -4,7 +4,10 @@ import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { DATA_RESOURCES, type DataReference, ReferenceWatches } from "../../../shared/render/inputs/mod.ts";
 
 export interface DataWatches {
-  /** Replaces the objects that a set references. Each `id` is the result of `formatReference`. */
+  /**
+   * Sets the ConfigMaps and Secrets that are watched for a set, replacing its previous list. Each ID is a result of
+   * `formatReference`.
+   */
   follow(setKey: string, ids: readonly string[]): void;
   /** Returns the object's resourceVersion, "absent" if it does not exist, or "unknown" without a working watch. */
   getVersion(namespace: string, id: string): string;

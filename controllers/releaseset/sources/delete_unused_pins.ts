@@ -18,8 +18,8 @@ import { deleteIfUnchanged } from "../members.ts";
 import type { PinDeps } from "./types.ts";
 
 /**
- * Deletes the set's Git snapshots and stored references that neither a retained pin nor a Release refers to. It only
- * releases shared snapshots.
+ * Deletes the set's Git snapshots and stored references that neither a retained pin nor a Release refers to. A snapshot
+ * that sets share is not deleted here, but only marked as no longer used by this set.
  * @param retained the pins of every retained revision, and the current ones
  * @param archived the stored references of the archived revisions
  */
@@ -64,7 +64,7 @@ export async function deleteAbandonedSnapshots(
 ): Promise<void> {
   const [namespace = "", name = ""] = setKey.split("/");
   if (snapshots.length === 0) return;
-  // The key can come from the label of a Release, which truncates a long name.
+  // Sets are compared by label value, because `setKey` can come from a Release's label, which truncates a long name.
   const sets = await client.list(RELEASE_SETS, { namespace, signal });
   if (sets.items.some(({ metadata }) => setLabel(metadata.name) === setLabel(name))) return;
   const { items } = await client.list<Release>(RELEASES, { namespace, signal });

@@ -52,7 +52,10 @@ function getCache(artifacts: InputStore): MissingDependencyCache {
   return caches.getOrInsertComputed(artifacts, () => new MissingDependencyCache(artifacts));
 }
 
-/** Whether one of the Releases of a Git source declares dependencies in this artifact. @throws ArtifactError */
+/**
+ * Whether any of these Releases needs a subchart or a remote base to render its directory of the Git artifact.
+ * @throws ArtifactError
+ */
 export async function hasDependencies(
   artifacts: InputStore,
   artifact: ArtifactRef,

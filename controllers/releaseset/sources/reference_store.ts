@@ -39,7 +39,7 @@ export class ReferenceStore {
     return [...this.#stored.keys()];
   }
 
-  /** Returns the time in ms until {@link open} lists the Renders again, or Infinity if there are none. */
+  /** Returns the time in ms until {@link open} lists the stored Renders again, or Infinity if none is stored. */
   getRelistDelay(clock: Clock): number {
     return this.#stored.size > 0 ? this.#listedAt + RELIST_MS - clock.monotonic() : Infinity;
   }

@@ -5,7 +5,10 @@ import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../share
 import { DATA_RESOURCES, type DataReference } from "../../../shared/render/inputs/mod.ts";
 import type { DataWatches } from "./data_watches.ts";
 
-/** Applies to objects without a working watch. It is shorter than the interval of polls, so that each notices a change. */
+/**
+ * How long an object without a working watch is cached. This is shorter than the interval at which an idle set polls,
+ * so that each poll notices a change.
+ */
 const CACHE_MS = 5_000;
 /** More objects of one kind are read with a single list request. */
 const MAX_GETS = 20;

@@ -36,7 +36,7 @@ export function getRemaining(repositories: Informer<GitRepository>, key: string)
   return repository && !deleted.has(repository) ? repository : undefined;
 }
 
-/** Returns the shared snapshots among the values of pins. */
+/** Returns the shared snapshots that `values` names. It ignores other values of pins, such as chart versions. */
 export function findSharedSnapshots(
   repositories: Informer<GitRepository>,
   { metadata }: ReleaseSet,
@@ -46,25 +46,34 @@ export function findSharedSnapshots(
     .filter(isSharedSnapshot);
 }
 
-/** The shared snapshots of one set. */
+/** Tracks which shared snapshots one set uses. */
 export class SnapshotUses {
-  /** Their names, among the values of the set's other pins. Add a name before anything else relies on its snapshot. */
+  /**
+   * The names of the shared snapshots that the set uses, mixed with the values of its other pins. Add a name before
+   * anything else relies on that snapshot, because an unused snapshot can be deleted.
+   */
   readonly names: Set<string> = new Set();
   /** The pins of the newest stored revision. */
   newest: SourcePins | undefined;
-  /** The Renders of the revisions that `names` covers. It is undefined while the set loads them. */
+  /**
+   * The names of the Renders that store the revisions whose snapshots are in `names`. It is undefined while the set
+   * loads its revisions.
+   */
   #renders: (string | undefined)[] | undefined;
 
   constructor(private readonly deps: Deps, private readonly onRelease: (key: string) => void) {}
 
-  /** Stops all deletions in the namespace until {@link cover} is called. */
+  /** Blocks the deletion of shared snapshots in the set's namespace until {@link cover} is called. */
   startLoading(set: ReleaseSet): void {
     this.#renders = undefined;
-    // A set that was created again, or that has lost a Render, continues with the snapshots of its Releases.
+    // A set that was recreated, or that has lost the Render of a revision, keeps the snapshots that its Releases read.
     if (this.names.size === 0) this.#listRead(set).forEach((name) => this.names.add(name));
   }
 
-  /** Records that `names` has the snapshots of every revision in the status, once these pins are added. */
+  /**
+   * Adds the values of these pins to `names`, and records that `names` now includes the snapshots of every revision in
+   * the set's status.
+   */
   cover({ status }: ReleaseSet, pins: readonly SourcePins[] = []): void {
     for (const value of pins.flatMap(listPinnedValues)) this.names.add(value);
     this.#renders = status?.revisions?.map(({ renderRef }) => renderRef) ?? [];
@@ -75,7 +84,7 @@ export class SnapshotUses {
     return !!renders && (status?.revisions ?? []).every(({ renderRef }) => !renderRef || renders.includes(renderRef));
   }
 
-  /** Releases the snapshots that are not pinned, unless a Release of the set still reads them. */
+  /** Stops using the snapshots that are not in `pinned`, except those that a Release of the set still reads. */
   retain(set: ReleaseSet, pinned: ReadonlySet<string>): void {
     const unpinned = this.names.difference(pinned);
     if (unpinned.size === 0) return;
@@ -93,10 +102,10 @@ export class SnapshotUses {
 }
 
 export class SharedSnapshots {
-  /** Is called when a snapshot may have lost its last set. */
+  /** Called when a snapshot may no longer be used by any set. */
   onRelease: () => void = () => {};
   readonly #bySet = new Map<string, SnapshotUses>();
-  /** The keys of the snapshots that an existing set has released since the last deletion. */
+  /** The keys of the snapshots that an existing set has stopped using since `deleteUnused` last completed. */
   readonly #released = new Set<string>();
 
   constructor(private readonly deps: Deps) {}
@@ -121,7 +130,10 @@ export class SharedSnapshots {
     );
   }
 
-  /** Returns false if a deletion has to wait for a set. */
+  /**
+   * Deletes the shared snapshots that no set or Release uses. Returns false if a deletion has to wait until a set has
+   * loaded its revisions.
+   */
   async deleteUnused(signal: AbortSignal): Promise<boolean> {
     let isDone = true;
     for (const namespace of new Set(this.#listUnused().map(({ metadata }) => metadata.namespace!))) {
@@ -140,19 +152,21 @@ export class SharedSnapshots {
         (this.#bySet.get(keyOf(set))?.covers(set) ?? !set.status?.revisions)
       );
     if (!areLoaded(listInNamespace(sets, namespace))) return false;
-    // A cache may lag after a restore or a failover. A set that has released a snapshot shows that this one does not.
+    // The cache may lag after a restore or a failover, so the Releases are listed from the API server. That is skipped
+    // if a set has just stopped using each candidate, which shows that the cache is current.
     const candidates = new Set(list());
     const isAbandoned = candidates.values().some((snapshot) => !this.#released.has(keyOf(snapshot)));
     const releases = isAbandoned ? (await client.list<Release>(RELEASES, { namespace, signal })).items : [];
     const referenced = new Set(releases.flatMap(listSourceUses).map(sourceObjectKey));
     if (!areLoaded((await client.list<ReleaseSet>(RELEASE_SETS, { namespace, signal })).items)) return false;
-    // Nothing is awaited between this decision and the mark, so no set can start to use a snapshot in between.
+    // Nothing is awaited between choosing the snapshots and adding them to `deleted`, so no set can start to use one in
+    // between.
     const unused = list().filter((snapshot) => candidates.has(snapshot) && !referenced.has(keyOf(snapshot)));
     for (const snapshot of unused) deleted.add(snapshot);
     try {
       await inParallel(unused, (snapshot) => deleteIfUnchanged(client, GIT_REPOSITORIES, snapshot, signal));
     } catch (error) {
-      // A set could neither use nor create a marked snapshot that still exists.
+      // The snapshots may still exist. If they stayed in `deleted`, a set could neither use nor recreate them.
       for (const snapshot of unused) deleted.delete(snapshot);
       throw error;
     }

@@ -121,7 +121,8 @@ export class CauseFinder {
       .some((container) => container.livenessProbe || container.startupProbe);
     if (cause && !mayBeKilled) return { cause };
     const reported = describePod(pod, await this.#listEvents(pod), now);
-    // The probes of most containers fail at first. Once a probe has used up its time, the status alone shows a cause.
+    // The probes of most containers fail at first, so a cause that only Events show means that the Pod is starting.
+    // Once a probe has run out of time, the Pod's status shows a cause too.
     return { cause: reported, isStarting: !cause && reported !== undefined && hasRunningContainer(pod) };
   }
 

@@ -23,7 +23,10 @@ export interface LossContext {
   startedAt: number;
 }
 
-/** @param pods the samples from `markLostPods` */
+/**
+ * Returns how lost nodes affect the workload, or undefined if none of its Pods is on a lost node.
+ * @param pods the samples from `markLostPods`
+ */
 export function judgeNodeLoss(
   workload: LiveObject,
   pods: readonly PodSample[],
@@ -35,7 +38,7 @@ export function judgeNodeLoss(
   const message = `${nodes.length > 1 ? "nodes" : "node"} ${formatNames(nodes)} stopped reporting`;
   const others = pods.filter(({ isLost }) => !isLost);
   const ready = others.filter(({ state }) => state === "Ready");
-  // A container in a crash loop is ready for moments.
+  // Ready Pods are checked for crashes too, because a container in a crash loop is briefly ready.
   const hasCrashed = ({ createdAt, lastExit }: PodSample): boolean =>
     !context.isRolledOut && createdAt >= context.startedAt && ["Error", "OutOfMemory"].includes(lastExit?.cause ?? "");
   const isMoving = others.some(({ state, node, deletedAt }) => state === "NotReady" || (node && deletedAt));
@@ -51,7 +54,10 @@ export function judgeNodeLoss(
   return { message, effect: isComplete ? "Complete" : ready.some(hasCrashed) ? "None" : "Blocked" };
 }
 
-/** The status counts the updated Pods, but does not say whether those are the lost ones. */
+/**
+ * Whether the ready Pods have the workload's new template. The status alone cannot tell, because its count of updated
+ * Pods may include those on lost nodes.
+ */
 function areUpdated(
   workload: LiveObject,
   ready: readonly PodSample[],
@@ -71,15 +77,15 @@ function areUpdated(
     ready.every(({ createdAt }) => createdAt >= startedAt);
 }
 
-/** Reads the Pods of one unhealthy workload. Its times are monotonic. */
+/** Polls the Pods of one unhealthy workload to detect lost nodes. All its times are monotonic. */
 export class NodeLossWatch {
   loss: NodeLoss | undefined;
   #lastRead: { at: number; pods: number; metadata: LiveObject["metadata"] } | undefined;
 
-  /** @param unhealthySince is -Infinity if the first read must not wait */
+  /** @param unhealthySince when the workload became unhealthy, or -Infinity to read its Pods without delay */
   constructor(private unhealthySince: number) {}
 
-  /** Updates `loss`. Returns the ms until the next update is needed. */
+  /** Reads the Pods if a read is due, and updates `loss`. Returns the ms until the next update is needed. */
   async update(
     workload: LiveObject,
     state: Pick<WorkloadState, "rollout" | "timeoutMs" | "readPods"> & LossContext & { isNewlyDegraded: boolean },
@@ -95,7 +101,10 @@ export class NodeLossWatch {
     return Math.max(1, this.#untilRead(workload, state, now));
   }
 
-  /** Most workloads are healthy again before their first read. */
+  /**
+   * Returns the ms until the Pods should be read. The first read is delayed, because most workloads are healthy again
+   * by then.
+   */
   #untilRead(
     { metadata }: LiveObject,
     { rollout, timeoutMs }: Pick<WorkloadState, "rollout" | "timeoutMs">,
@@ -106,7 +115,7 @@ export class NodeLossWatch {
     if (!last) return this.unhealthySince + intervalMs - now;
     const hasChanged = last.metadata.resourceVersion !== metadata.resourceVersion;
     const pauseMs = last.pods * MS_PER_POD;
-    // Outside a rollout, the change of the workload's status announces a loss.
+    // Outside a rollout, no polling is needed, because the loss of a node changes the workload's status.
     if (!this.loss) return rollout || hasChanged ? last.at + Math.max(pauseMs, intervalMs) - now : Infinity;
     if (last.metadata.generation !== metadata.generation) return 0;
     return last.at + Math.max(pauseMs, hasChanged ? 0 : rollout ? AWAIT_POLL_MS : POLL_MS) - now;

@@ -14,14 +14,18 @@ const SUSPECT_MS = 15_000;
 /** A kubelet that is running reports a new or deleted Pod within this time. */
 const SILENT_MS = 60_000;
 const NODE_TTL_MS = 15_000;
-/** Limits the requests for a workload that fails everywhere. A Pod that was ready shows the loss of its node by itself. */
+/**
+ * The most Nodes to read at a time for one workload, which limits the requests if it fails everywhere. A Pod that was
+ * ready needs no such read, because its own status shows the loss of its node.
+ */
 const MAX_NODES = 20;
 
-/** The result is undefined if the Node cannot be read. */
+/** Caches for each cluster whether a node is lost, by node name. `isLost` is undefined if the Node cannot be read. */
 const lookups = new WeakMap<Target, LRUCache<string, { at: number; isLost: Promise<boolean | undefined> }>>();
 
 /**
- * Returns the samples with these Pods as `Disrupted`.
+ * Returns the samples, with the state `Disrupted` for each Pod on a lost node. If there is such a Pod, the Pods that
+ * may be waiting for that node become `Disrupted` too.
  * @param now the time on the cluster's clock
  */
 export async function markLostPods(target: Target, pods: readonly PodSample[], now: number): Promise<PodSample[]> {
@@ -39,7 +43,10 @@ export async function markLostPods(target: Target, pods: readonly PodSample[], n
   );
 }
 
-/** A node with `Ready=False` still reports, and a new version of its network plugin can be the cause. */
+/**
+ * Whether the node has stopped reporting (`Ready=Unknown`), or undefined if the Node cannot be read. `Ready=False` does
+ * not count, because such a node still reports, and a rollout of its network plugin can be the cause.
+ */
 function isNodeLost(target: Target, name: string, now: number): Promise<boolean | undefined> {
   const shared = unconfined(target);
   const cache = lookups.getOrInsertComputed(shared, () => new LRUCache({ max: 200 }));

@@ -15,7 +15,7 @@ export const POLL_MS = 30_000;
 export const LAST_READ_MS = 1_000;
 /** Each Pod delays the next read by this much, so that a large workload is not listed for every change of its status. */
 export const MS_PER_POD = 10;
-/** Stored times have whole seconds. */
+/** The tolerance for comparing stored times, which are rounded to whole seconds. */
 const ROUNDING_MS = 2_000;
 /** An exit that nobody was watching for is history after this time, if the Pods are ready. */
 const OLD_EXIT_MS = 120_000;
@@ -136,7 +136,10 @@ export class PodTracker {
     this.#lastRead = undefined;
   }
 
-  /** The Pods that a restart or a resume has started must stay up too, although they belong to no rollout. */
+  /**
+   * Starts a settling period after a Restart or Resume action. The Pods that such an action has started must stay up
+   * too, although they belong to no rollout.
+   */
   #followAction(before: PodFacts, { wanted, isRestarting, isHealthy }: WorkloadState): void {
     const startsPods = isRestarting && (wanted.instance !== before.instance || before.replicas === 0);
     this.#set({ isRestarted: (wanted.replicas > 0 && (startsPods || this.facts.isRestarted)) || undefined });
@@ -208,7 +211,10 @@ export class PodTracker {
     }
   }
 
-  /** A takeover, or the revert of a version that never became ready, keeps Pods that have long been up. */
+  /**
+   * Whether all Pods are older than the rollout and have long been ready. That happens when Convoy adopts a workload,
+   * or reverts a version that never became ready.
+   */
   #hasStartedNoPod(running: readonly PodSample[], workload: WorkloadState): boolean {
     const { isHealthy, isSetMember, targetTime, rolloutStartedAt = -Infinity } = workload;
     if (!isHealthy || isSetMember || this.facts.fault || this.facts.restart) return false;

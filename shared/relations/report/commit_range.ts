@@ -10,7 +10,10 @@ import { type Application, isSet, type RelationView } from "../view.ts";
 
 const MAX_LISTED = 20;
 
-/** IDs of a set's revisions or results of `formatRangeEnd`, or source revisions of a Release. */
+/**
+ * The two ends of a range. For a set, each is a revision ID or a result of `formatRangeEnd`. For a Release, each is a
+ * source revision.
+ */
 export interface RevisionRange {
   from: string;
   to: string;
@@ -29,7 +32,7 @@ export async function listCommits(
   const findAge = (text: string): number => {
     if (!isSet(application)) return branch.findAge(text) ?? Infinity;
     const [, step, revision = text] = /^(\d+)\/(.+)$/.exec(text) ?? [];
-    // The step may have started the rollback by now, so its last entry can be that one.
+    // Only promotions and pins are searched, because the step's last entry may by now be the rollback itself.
     const { sources } =
       application.status?.history?.findLast((one) =>
         one.step === Number(step) && one.revision === revision && ["Promotion", "Pin"].includes(one.trigger)

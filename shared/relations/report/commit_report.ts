@@ -169,13 +169,14 @@ export async function listApplications(scopes: ReadonlyMap<CommitScope, Applicat
     !isParent || !hasOthers || hold || state === "Failed" || !hasAppliedCommit(scope, owner as Release)
   );
   const groups = [...Map.groupBy(shown, ({ owner }) => owner)];
-  // Only the first entry of an application counts, and its own result precedes that of its values.
+  // The order matters, because only the first entry for an application is used. Its own result comes before the result
+  // that it has as a reader of changed values.
   return [...removed, ...groups.map(([owner, own]) => describeApplication(own[0]!.scope, owner, own)), ...readers];
 }
 
 /**
- * Lists the applications that the commit removes from a parent, unless they have moved or returned.
- * @param stale the IDs of the objects that it has yet to prune
+ * Lists the applications that the commit removes from a parent, unless they have moved or were added again.
+ * @param stale the IDs of the objects that the parent has yet to prune
  */
 function listRemoved(scope: CommitScope, parent: Release, stale: ReadonlySet<string> | undefined): CommitApplication[] {
   const { convert } = parent.spec.render;
@@ -214,12 +215,15 @@ function explainReplaced(
   if (observed.some(({ results, first }) => results[1] === "Rejected" && findNewestAge(branch, first) === age)) {
     return {
       state: "Failed",
-      message: "The cluster rejected a manifest of this commit, which a later one has corrected",
+      message: "The cluster rejected a manifest of this commit. A later commit has corrected the manifest",
     };
   }
   if (observed.filter((one) => findLastAge(branch, one) <= age!).length < 2) return undefined;
   const tool = TOOL_NAMES[release.spec.convertedFrom!.tool];
-  return { state: "Observed", message: `It was left to ${tool}. A later commit has changed the application again` };
+  return {
+    state: "Observed",
+    message: `Deploying the commit was left to ${tool}. A later commit has changed the application again`,
+  };
 }
 
 /** The commit's result covers only the render, but the report also says that the other tool cannot deploy it. */
@@ -243,7 +247,7 @@ function describeApplication(
   const row = rows.toSorted((a, b) => rank(a) - rank(b))[0]!;
   const results = new Map(rows.filter(({ relation }) => relation !== "Supplier").map((one) => [one.application, one]));
   const getResult = (one: Application): CommitRow | undefined => isSet(one) ? row : results.get(formatApplication(one));
-  // A Release that has yet to get the values of the commit has seen no reason for a rollout.
+  // A Release that still waits for the commit's values has had no reason to roll out, so it only looks unchanged.
   const lacksValues = !isSet(application) && row.relation === "Supplier" && EFFECTS[row.state].status === "Pending";
   const clusters = listPlacements(scope, application, getResult).map((place): CommitClusters =>
     lacksValues && place.state === "Unchanged" ? { ...place, state: "Waiting" } : place
@@ -332,7 +336,7 @@ function selectState(
 
 type Cause = Pick<CommitApplication, "message" | "step" | "next">;
 
-/** Names the first cluster whose rollback has not started, and what holds it. */
+/** Names the first cluster whose rollback has not started, and says what the rollback is waiting for. */
 function explainWaitingRollback(
   scope: CommitScope,
   application: Application,
@@ -353,8 +357,8 @@ function explainWaitingRollback(
 }
 
 /**
- * The set's headline does not say why one Release has gone back by itself, why a rollback has failed on a cluster, or why a
- * Release has failed after the set's rollout.
+ * Returns the cause from one Release of a set, in the cases that the set's own summary does not explain: the Release
+ * has rolled back by itself, its rollback has failed, or it has failed after the set's rollout succeeded.
  */
 function explainMember(scope: CommitScope, set: ReleaseSet, clusters: readonly CommitClusters[]): Cause | undefined {
   const hasSucceeded = findCondition(set.status?.conditions, "RolloutSucceeded")?.status === "True";

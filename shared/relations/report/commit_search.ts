@@ -11,12 +11,15 @@ import { isGranted, toCommitInfo } from "./commit_range.ts";
 const MAX_FOUND = 10;
 
 export interface CommitSearch extends Omit<RevisionQuery, "revision"> {
-  /** Each word must start the hash, or occur in the author or the subject. */
+  /** The words to search for. Each must be a prefix of the commit's hash, or occur in its author or subject. */
   text: string;
   mayRead(repository: GitRepository): Promise<unknown>;
 }
 
-/** Searches the application's own branch, and those of the GitRepositories that the user may read. Newest first. */
+/**
+ * Returns the matching commits, newest first. It searches the application's own branch, and the branches of the
+ * GitRepositories that the user may read.
+ */
 export async function searchCommits(
   client: KubeClient,
   application: Application,
@@ -42,7 +45,7 @@ export async function searchCommits(
   const own = await findBranch(hub.toView(), application);
   if (own && await isGranted(client, namespace, own)) search(own);
   for (const repository of (await client.list<GitRepository>(GIT_REPOSITORIES, { signal })).items) {
-    // The copies that ReleaseSets make have no commits of their own.
+    // Snapshots, which are the copies of a GitRepository that ReleaseSets make, have no commits of their own.
     if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] || !await mayRead(repository)) continue;
     await clock.awaitTimeSlice?.();
     signal.throwIfAborted();

@@ -1,6 +1,7 @@
 /**
- * Lists the applications that lack a commit on some cluster, according to the commit's report. A promotion and a parent's
- * rollout continue past a soak, an approval or an unreachable cluster, but `convoy wait --revision` must not.
+ * Lists the applications that lack a commit on some cluster, called *gaps*, from the report of
+ * `convoy status --revision`. A promotion and a parent's rollout can continue past a soak period, an approval or an
+ * unreachable cluster, but `convoy wait --revision` must keep waiting.
  * @module
  */
 import { type Release, type ReleaseSet, SET_NEXT } from "../../api/mod.ts";
@@ -35,18 +36,21 @@ import { listApplications } from "./commit_report.ts";
 import { listPlacements } from "./placement.ts";
 import { type CommitGap, explainHold, findUnreportedGap } from "./recorded_gaps.ts";
 
-/** Limits the gaps of each state, so that the size of a response does not depend on that of the fleet. */
+/** The most gaps to return for each state, so that the size of a response does not grow with the fleet. */
 const MAX_GAPS = 10;
 const MAX_NAMES = 5;
 
-/** The states of the report in which the commit is due nowhere. Of the others, a wait outlasts only the open ones. */
+/**
+ * The states of the report in which no cluster is waiting for the commit. Of the other states, `convoy wait` keeps
+ * waiting only in those of `OPEN`.
+ */
 const SETTLED = ["Deployed", "Unchanged", "Observed", "Reverted", "Removed"];
 const OPEN = ["Waiting", "RollingOut"];
 
 /**
- * Covers a ReleaseSet, or a parent and the applications below it that Convoy deploys. For a set, it returns undefined unless the
- * revision is a recent commit.
- * @throws StatusError if the client may not read one of them
+ * Returns the gaps of a ReleaseSet, or of a parent and the applications below it that Convoy deploys. For a set, it
+ * returns undefined unless the revision is a recent commit.
+ * @throws StatusError if the client may not read one of these applications
  */
 export async function readCommitGaps(
   client: KubeClient,
@@ -105,7 +109,10 @@ function toGap(scope: CommitScope, report: CommitApplication): CommitGap | undef
   return { ...gap, state: "Waiting", cause: gap.cause + sync };
 }
 
-/** The commit itself may end a pause or a pin. */
+/**
+ * Whether a parent has yet to apply the commit, and so may still change the application's manifest. That change could
+ * end a pause or a pin.
+ */
 function awaitsManifest(scope: CommitScope, application: Application): boolean {
   return scope.view.listParents().some((parent) =>
     parent !== application && scope.concerns(parent) && !hasAppliedCommit(scope, parent) &&
@@ -113,7 +120,10 @@ function awaitsManifest(scope: CommitScope, application: Application): boolean {
   );
 }
 
-/** Another GitRepository for the same branch has fetched the commit. */
+/**
+ * Returns a message if a paused GitRepository of the application lacks the commit. The commit is then known only
+ * because another GitRepository for the same branch has fetched it.
+ */
 function findPausedSource(scope: CommitScope, application: Application): string | undefined {
   const repositories = isSet(application)
     ? scope.listSources(application).map((metadata) => scope.view.repositories.get(keyOf({ metadata })))
@@ -132,7 +142,7 @@ function findHold(
 ): string | undefined {
   const { view, changes, age, now } = scope;
   const releases = isSet(application) ? view.listMembers(application) : [application];
-  // Only a pause holds an uninstall.
+  // If the commit removes the application, only a pause can delay its uninstall.
   const parent = view.releases.get(getOwner(application)?.release ?? "");
   if (parent && changes!.getLog(parent).listRemoved(age!).includes(getChildId(application))) {
     return releases.filter(({ spec }) => spec.suspend).map(explainHold).find(Boolean);
@@ -157,7 +167,10 @@ function findHold(
   return held && explainHold(held);
 }
 
-/** Until its step has passed, the commit may still turn out to leave a Release as it is. */
+/**
+ * Whether the commit is expected to change this Release of the set. Until the Release's step has passed, the commit may
+ * still turn out to leave it unchanged.
+ */
 function isDue(scope: CommitScope, set: ReleaseSet, member: Release): boolean {
   const { name, annotations } = member.metadata;
   if (set.status?.unmatched?.releases.includes(name)) return false;

@@ -43,7 +43,10 @@ const MAX_NAMES = 10;
 
 type Place = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince">;
 
-/** @param getResult returns the result of the commit in the set, or in a Release that gets it without a set's steps */
+/**
+ * Returns the state of the commit on the application's clusters.
+ * @param getResult returns the commit's result in the set, or in a Release that gets the commit without a set's steps
+ */
 export function listPlacements(
   scope: CommitScope,
   application: Application,
@@ -99,7 +102,7 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   if ((spec.desiredState ?? "Running") !== "Running" || metadata.deletionTimestamp) return { state: "Stopped" };
   const set = scope.view.findSet(release);
   if (set && spec.observeOnly) return { state: "Observed" };
-  // The records of a restored Release describe the time of the backup.
+  // A Release that was restored from a backup counts as waiting, because its status describes the time of the backup.
   if (isCatchingUp(release) || !deploysCommits(release)) return { state: "Waiting" };
   const step = set && set.spec.strategy.commits !== "Follow" ? findReleaseStep(set, release) : undefined;
   const passed = step ? findCarrier(scope, set!, step) : undefined;
@@ -108,7 +111,8 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   const { branch } = scope.changes!;
   const last = history.at(-1);
   const entry = attempt && findAttemptEntry(history, attempt);
-  // No row of a set names a commit that only supplies its values. Its result stands for its newest revision.
+  // If a commit only changes values that the set reads, the set's commit log does not name it. The set's result for
+  // that commit is then the result of its newest revision.
   const isSupplied = ofSet?.state === "Succeeded" && passed?.result === "Pending" && !passed.attempt &&
     scope.listSources(set!).length === 0;
   if (isSupplied && listSteps(set!)[step! - 1]?.revision === set!.status?.revision) {
@@ -129,7 +133,8 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   if (carrier.result === "Failed" || carrier.result === "Invalid") return { state: "Failed", since: entry?.startedAt };
   if (carrier.result === "Pending") {
     if (attempt?.results[0] !== "Progressing") {
-      // A pin can select a Render whose own rollout was replaced before it had a result.
+      // The cluster can have the commit anyway, because a pin can select a Render whose own rollout was replaced before
+      // it had a result.
       if (!presence?.hasCommit) return { state: readWithoutRollout(release, result, passed) };
       const state = last!.result === "Succeeded" ? "Deployed" : isFailedResult(last!.result) ? "Failed" : "RollingOut";
       return { state, since: last!.finishedAt ?? last!.startedAt };
@@ -138,7 +143,7 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
     return { state: "RollingOut", since: entry?.startedAt, laterCommit };
   }
   const succeeded = findRenderAttempt(release, history.findLast(({ result }) => result === "Succeeded")?.renderRef);
-  // A revision that leaves a Release of a set as it is adds nothing to its log.
+  // A revision that leaves a set's Release unchanged adds nothing to its commit log, so the step is checked too.
   const isStepDone = passed?.result === "Succeeded" && listSteps(set!)[step! - 1]?.passed;
   const running = Math.min(
     findNewestAge(branch, succeeded?.first ?? []),
@@ -173,7 +178,8 @@ function findArrival({ changes }: CommitScope, release: Release, age: number): s
   );
   if (!attempt?.id || findNewestAge(branch, attempt.first) > age) return undefined;
   const time = findAttemptEntry(release.status?.history, attempt)?.finishedAt ?? rfc3339(readStartTime(attempt));
-  // A revert can adopt the rollout of an earlier rollback.
+  // A rollout that finished before the commit was fetched does not count. A revert can take over such a rollout from an
+  // earlier rollback.
   return Date.parse(time) < Date.parse(branch.commits[age]!.fetchedAt) ? undefined : time;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Finds the clusters that lack a revision from the status of an application alone. A version or a digest has no report, and
- * some users may not read what a report needs.
+ * Finds the clusters that lack a revision, using only the status of the application. This replaces the commit report
+ * (gaps.ts) for a chart version or a digest, which has no report, and for users who may not read what a report needs.
  * @module
  */
 import {
@@ -33,16 +33,22 @@ import { type Application, formatApplication, isSet, type RelationView } from ".
 export interface CommitGap {
   /** As in `Release default/web`. */
   application: string;
-  /** `Held` lasts until a user ends a pause or a pin. It comes from a status, which can lag. */
+  /**
+   * `Held` means that the gap lasts until a user ends a pause or a pin. It is read from a status, which can be
+   * outdated.
+   */
   state: "Waiting" | "Held" | "Failed";
   /** Names the application and the clusters. */
   summary: string;
   cause: string;
-  /** The first step that the commit cannot start without an approval, and the flags that select the step before it. */
+  /** The first step that needs an approval to start the commit, and the CLI flags that select the step before it. */
   approval?: { step: string; earlierStepFlags: string | undefined } | undefined;
 }
 
-/** A revision that the set does not list has the gaps of the newest one. */
+/**
+ * Returns where a set has yet to deploy a revision. If the set does not list that revision, its newest one is used
+ * instead.
+ */
 export async function readRecordedGaps(
   client: KubeClient,
   { metadata }: ReleaseSet,
@@ -56,7 +62,10 @@ export async function readRecordedGaps(
   return gap ? [gap] : [];
 }
 
-/** Only an application whose own status names the revision is known to await it. */
+/**
+ * Returns where an application has yet to deploy a revision that has no commit report. An application is known to await
+ * the revision only if its own status names it, or if it is a set that has yet to read the root's source.
+ */
 export function findUnreportedGap(
   view: RelationView,
   root: Release,
@@ -87,7 +96,10 @@ export function findUnreportedGap(
 
 const HOLD_WORDS: Record<string, string> = { Paused: "paused", Pinned: "pinned", Stopped: "scaled to zero" };
 
-/** Names what keeps a Release from every new revision, and the command that ends that. */
+/**
+ * Returns a message that names what keeps a Release from every new revision, such as a pause or a pin, and the command
+ * that lifts it.
+ */
 export function explainHold(release: Release): string | undefined {
   const { metadata: { name, namespace }, spec: { cluster } } = release;
   const state = readReleaseState(release);
@@ -103,7 +115,10 @@ export function explainHold(release: Release): string | undefined {
   }"`;
 }
 
-/** @param members empty if the user may not list them */
+/**
+ * Returns the first step, cluster or Releases of the set that lack the revision, or undefined if none does.
+ * @param members the set's Releases, or an empty list if the user may not list them
+ */
 function findRecordedGap(
   set: ReleaseSet,
   { sequence = 0 }: SetRevisionStatus,

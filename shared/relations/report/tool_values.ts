@@ -24,18 +24,24 @@ import { toCommitInfo } from "./commit_range.ts";
 
 interface Change extends ChangedValues {
   supplier: Release;
-  /** The next change of the same object. */
+  /** The next commit that changes the same ConfigMap or Secret, if any. */
   later: { age: number; since: number } | undefined;
-  /** Whether the cluster has the object as the supplier renders it now. */
+  /** Whether the live ConfigMap or Secret matches the supplier's current Render. */
   isApplied: boolean;
-  /** Whether the supplier no longer renders it. */
+  /** Whether the ConfigMap or Secret was removed from the supplier's Render. */
   isRemoved: boolean;
 }
 
-/** A result without a message waits for the Release itself, whose state has the cause. */
+/**
+ * The commit's result in a Release that reads the values. If `message` is unset, the delay is in that Release, and the
+ * cause is taken from its state.
+ */
 type Result = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince"> & { message?: string };
 
-/** @param explain returns why a Release does not roll out */
+/**
+ * Returns the commit's result in each Release that reads a ConfigMap or Secret which the commit changes.
+ * @param explain returns why a Release does not roll out
+ */
 export async function listValueReaders(
   scope: CommitScope,
   releases: readonly Release[],
@@ -48,7 +54,8 @@ export async function listValueReaders(
     const own = changes.filter(({ supplier, reference }) =>
       supplier !== reader && clusterKey(supplier) === clusterKey(reader) && references.includes(reference)
     );
-    // An object that has moved is also removed from its former supplier.
+    // An object that has moved to another supplier also appears as removed from the former one. That removal is
+    // skipped.
     const change = own.find(({ reference, isRemoved }) =>
       !isRemoved || own.every((one) => one.reference !== reference || one.isRemoved)
     );
@@ -117,7 +124,7 @@ function readResult(scope: CommitScope, reader: Release, change: Change): Result
   }
   if (!isApplied && !(later && own)) {
     const tool = TOOL_NAMES[supplier.spec.convertedFrom!.tool];
-    // The comparison is that of the later commit, so it does not show whether this one had arrived.
+    // The live object was compared with the later commit, which does not show whether this commit had been applied.
     if (later) return { state: "Observed", message: `It reads ${title}, whose later change ${tool} has yet to apply` };
     const step = isRemoved ? `which ${tool} has yet to delete` : `whose change ${tool} has yet to apply`;
     return { state: "Waiting", message: `It reads values from ${title}, ${step}` };

@@ -68,7 +68,10 @@ export function findCarrier(scope: CommitScope, application: Application, step =
   return { result: "Pending", attempt, passedOver, carriedBy: attempt && findLaterChange(attempt) };
 }
 
-/** Returns the age of the last commit up to this one that changes the application. */
+/**
+ * Returns the age of the last commit that changes the application, among this commit and earlier ones. An age is a
+ * position in the branch, where 0 is the newest commit.
+ */
 export function findChangeAge(scope: CommitScope, application: Application): number {
   return scope.changes!.branch.findAge(scope.locate(application).changedBy?.revision) ?? scope.age!;
 }

@@ -34,7 +34,7 @@ export function readDirectResult(
     ? changes!.findReadAge(followed) > age!
     : scope.listInputs(followed).some(({ applied }) => !scope.isIn(applied));
   const broken = parent && lacksCommit && awaitsParent(followed, parent) && findParentFault(scope, parent, () => false);
-  // The child's condition can be older than the parent's.
+  // The parent's fault is reported first, because the child's condition can be older than the parent's.
   if (broken) return { ...broken, state: "Degraded" };
   if (isSet(application)) {
     return isReplaced && application.spec.strategy.commits !== "Follow" ? readSet(scope, application, step) : undefined;
@@ -49,7 +49,10 @@ export function readDirectResult(
   return isReplaced ? readReleaseResult(scope, application, false) : undefined;
 }
 
-/** Whether the parent is about to tell apart several commits. Until then, a child's result can be that of an earlier one. */
+/**
+ * Whether the parent has yet to record which of several new commits changed which child. Until it has, a child's result
+ * can belong to an earlier commit.
+ */
 function isSeparating({ changes, age }: CommitScope, parent: Release): boolean {
   const { reason } = readReleaseState(parent).conditions.Applied.current ?? {};
   return (reason === "Applied" || reason === "Progressing") && changes!.isAwaited(parent, age!) &&

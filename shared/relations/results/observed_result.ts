@@ -1,6 +1,7 @@
 /**
- * Reads the result of a commit in an application that another tool deploys. Convoy answers only for the conversion and the
- * Render, so the commit does not wait for the other tool. It does wait while a switch has left the application to neither.
+ * Reads the result of a commit in an application that another tool deploys. Convoy is responsible only for converting
+ * and rendering it, so the result does not wait for the other tool. It does wait while a switch has left the
+ * application with no tool that deploys it.
  * @module
  */
 import type { Attempt } from "../../api/history/mod.ts";
@@ -34,20 +35,21 @@ export function readObservedResult(scope: CommitScope, stored: Release): CommitR
     return result;
   }
   const message = `${formatApplication(release)}: ${describeDeployer(release)}`;
-  // No command would end that wait.
+  // The commit does not wait in this case, because no command would end the wait.
   if (!deployer.isSwitching && !deployer.needsAttention) return { state: "Unrelated", message };
   const tool = getToolName(release);
   const description = `Neither ${tool} nor Convoy deploys an application until its switch is completed or undone`;
   return { state: "Waiting", message, hold: { reason: NO_DEPLOYER, description } };
 }
 
-/** Whether the commit had reached the cluster before the application lost its deployer. */
+/** Whether the commit had reached the cluster before a switch left the application with no tool that deploys it. */
 function wasDeployed(scope: CommitScope, release: Release): boolean {
   const { toolObject, next, history } = release.status!;
   const last = history?.at(-1);
   if (scope.isIn(toolObject!.revision) || (last?.result === "Succeeded" && scope.isIn(last.revision))) return true;
-  // A comparison overlooks what a later commit removes, so it only counts for a Render that precedes the stop.
-  // That includes the one that Convoy has deployed before the Release began to observe.
+  // Live objects that match the Render are evidence only if the Render is from before the other tool was stopped,
+  // because the comparison overlooks objects that a later commit removes. A Render that Convoy deployed before the
+  // Release began to observe also counts.
   const isOld = next !== undefined && scope.isIn(next.revision) &&
     (!next.changedBy || next.time < toolObject!.since ||
       (last?.result === "Succeeded" && last.renderRef === next.renderRef));

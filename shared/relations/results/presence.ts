@@ -17,17 +17,26 @@ import type { CommitScope } from "../scope.ts";
 import { findChangeAge, listAttemptsWith } from "./carrier.ts";
 
 export interface Presence {
-  /** Whether the Render of the last rollout contains the commit. Undefined if version 0.5.0 has left no record of that. */
+  /**
+   * Whether the Render of the last rollout contains the commit. It is undefined if Convoy 0.5.0, which did not record
+   * that, ran the rollout.
+   */
   hasCommit: boolean | undefined;
-  /** Undefined if the cluster has all of it. Until the rollouts that add or remove it finish, it can have parts of both. */
+  /**
+   * The state of the commit on the cluster, or undefined if it is fully deployed. Until the rollouts that add or remove
+   * the commit finish, the cluster can have a mix of old and new objects.
+   */
   state: Exclude<Placement, "Deployed" | "Waiting" | "Reverted" | "Unchanged" | "Stopped" | "Observed"> | undefined;
-  /** The start of the first of those rollouts. */
+  /** When the first of the rollouts that add or remove the commit started. */
   since?: string | undefined;
 }
 
 type Contains = (entry: HistoryEntry) => boolean | undefined;
 
-/** Requires a recent commit. One that does not change the Release has the answer of the last one that does. */
+/**
+ * Returns whether the Release's cluster has the commit, which must be a recent one. For a commit that does not change
+ * the Release, it returns the answer for the last commit that does.
+ */
 export function findPresence(scope: CommitScope, release: Release): Presence {
   const rows = listRollouts(scope, release);
   const renders = new Set(rows.map((row) => findAttemptRender(release, row)));
@@ -35,7 +44,8 @@ export function findPresence(scope: CommitScope, release: Release): Presence {
     const render = abbreviateRender(entry.renderRef);
     if (renders.has(render)) return true;
     if (rows.length === 0 || findRenderAttempt(release, entry.renderRef)) return false;
-    // Version 0.5.0 named no Render, and the history can have dropped the rollout that would tell.
+    // Convoy 0.5.0 did not record the Render of an attempt, and the history may no longer have the rollout that would
+    // show it. The start time and the revision decide instead.
     const isLater = !isRollback(entry) && Date.parse(entry.startedAt) >= readStartTime(rows[0]!);
     if (isLater || scope.isIn(entry.revision)) return true;
     return renders.has(undefined) ? undefined : false;
@@ -53,7 +63,7 @@ export function readPresence(release: Release, contains: Contains): Presence {
   if (start === 0 || history.slice(start).some(({ result }) => result === "Succeeded" || result === "Suspended")) {
     return { hasCommit, state: hasCommit ? undefined : "RolledBack", since };
   }
-  // An apply can fail long before its rollout times out.
+  // The Applied condition is checked too, because an apply can fail long before its rollout times out.
   const { reason = "" } = readReleaseState(release).conditions.Applied.current ?? {};
   const hasFailed = isFailedResult(last.result) || ["ApplyFailed", "OwnershipConflict"].includes(reason);
   if (hasCommit) return { hasCommit, state: hasFailed ? "Failed" : "RollingOut", since };
@@ -66,7 +76,10 @@ export function lacksCommit(scope: CommitScope, release: Release, renderRef: str
   return !renders.includes(undefined) && !renders.includes(abbreviateRender(renderRef));
 }
 
-/** Whether a rollback has removed the commit before a revert did. That lasts, although the cluster goes on to later commits. */
+/**
+ * Whether a rollback removed the commit from the cluster before a later commit reverted it. The commit then stays
+ * rolled back, even though the cluster goes on to later commits.
+ */
 export function wasRolledBackAndReverted(scope: CommitScope, release: Release): boolean {
   const { branch } = scope.changes!;
   const rollbacks = release.status?.history?.filter(isRollback) ?? [];

@@ -102,7 +102,11 @@ export function readCarrier(scope: CommitScope, release: Release, carrier: Carri
   };
 }
 
-/** Returns undefined if the cluster still has a commit that has succeeded there. @param place names it in the message */
+/**
+ * Returns the result of a commit that succeeded on the Release's cluster and was then rolled back, or undefined if the
+ * cluster still has it.
+ * @param place names the cluster or the Release in the message
+ */
 export function readRemoval(scope: CommitScope, release: Release, place: string): CommitResult | undefined {
   const { hasCommit, state: current } = findPresence(scope, release);
   const state = hasCommit && wasRolledBackAndReverted(scope, release) ? "RolledBack" : current;

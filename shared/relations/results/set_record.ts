@@ -81,7 +81,9 @@ function readPassage(scope: CommitScope, set: ReleaseSet, goal: number | undefin
   return { carriers, result: { ...toSuccess(scope, last), ...findRemoval(scope, set, carriers) } };
 }
 
-/** Returns the result of the first cluster in the passed steps that no longer has the commit. */
+/**
+ * Returns the result of the first cluster that no longer has the commit, among the steps that the commit has passed.
+ */
 function findRemoval(scope: CommitScope, set: ReleaseSet, carriers: readonly Carrier[]): CommitResult | undefined {
   const removals = scope.view.listMembers(set).flatMap((member) => {
     const step = findReleaseStep(set, member) ?? getFinalStep(set);
@@ -167,10 +169,12 @@ export function findMemberCarrier(scope: CommitScope, member: Release, set: Rele
     one && findNewestAge(scope.changes!.branch, one.first)
   );
   if (first !== undefined && first >= limit!) return own;
-  // A cluster's record covers all its items, and the set may not have read this Release's files at the time.
+  // The commit's files are checked too. The set's record of a cluster covers all its items, and the set may not have
+  // read this Release's files when the revision passed.
   const age = findChangeAge(scope, set);
   const isTouched = touchesFiles(scope, member, age);
-  // Without a revision of its own, a commit that follows another change of these files has restored them.
+  // If the commit changes these files after another commit did, and still has no revision of its own, it has restored
+  // their earlier content.
   const isRestored = isTouched && age < limit! && hasCurrentSteps(set) &&
     scope.changes!.branch.commits.keys().take(limit!).drop(age + 1).some((one) => touchesFiles(scope, member, one));
   const isLeft = (!isTouched && hasPassed(set, member, passed.attempt!)) ||
@@ -183,7 +187,10 @@ export function touchesFiles({ changes }: CommitScope, { spec, status }: Release
     changes!.branch.touches(age, status?.source?.reads?.paths ?? listNamedPaths(spec));
 }
 
-/** Whether the revision has passed on the Release's cluster, or is older than the contents that its record retains. */
+/**
+ * Whether the attempt's revision has passed on the Release's cluster. The set keeps only `MAX_PASSES` entries for each
+ * cluster, so once that list is full, a revision older than all of them counts as passed.
+ */
 function hasPassed(set: ReleaseSet, member: Release, attempt: Attempt): boolean {
   const { passed = [] } = findRecord(set, member.spec.cluster.name) ?? {};
   const sequence = getAttemptSequence(attempt);
@@ -191,11 +198,15 @@ function hasPassed(set: ReleaseSet, member: Release, attempt: Attempt): boolean 
     (passed.length >= MAX_PASSES && sequence < passed.at(-1)!.first);
 }
 
-/** Returns the age of the revision of the Release's step, or Infinity unless the Release has rolled that out. */
+/**
+ * Returns the age of the commit in the revision that the Release's step deploys, or Infinity if the Release has not
+ * rolled out that revision.
+ */
 export function findStepAge(scope: CommitScope, member: Release, set: ReleaseSet): number {
   const { revision, outdated } = listSteps(set)[(findReleaseStep(set, member) ?? getFinalStep(set)) - 1] ?? {};
   const awaited = parseStepRevision(member.metadata.annotations?.[SET_NEXT])?.revision;
-  // The status lists only the first outdated Releases, and the annotation names a newer revision if one is coming.
+  // The status lists only the first few outdated Releases, so the annotation is checked too. It names the revision that
+  // the Release awaits, which is newer than the step's if a newer one is coming.
   const isOutdated = outdated?.releases.includes(member.metadata.name) || awaited === revision;
   // A step passes without a Release that has left the set.
   const hasLeft = set.status?.unmatched?.releases.includes(member.metadata.name);

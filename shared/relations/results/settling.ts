@@ -1,4 +1,4 @@
-/** Withholds a success while the Pods that a rollout has started can still fail it. @module */
+/** Delays the success of a commit until the Pods that its rollout has started have stayed up. @module */
 import { findAttemptEntry } from "../../api/history/mod.ts";
 import { POD_SETTLE_MS } from "../../api/state/mod.ts";
 import type { CommitScope } from "../scope.ts";
@@ -11,7 +11,9 @@ export function describeSettling({ metadata }: Application): string {
 }
 
 /**
- * Only the commit's own rollout counts, so that frequent commits cannot prolong the wait. A set's steps wait by themselves.
+ * Turns a successful result into `Settling` while the Release's new Pods have yet to stay up. Only the commit's own
+ * rollout counts, so that frequent commits cannot prolong the wait. The result of a set is returned unchanged, because
+ * its steps already wait for the Pods.
  * @param scope undefined if the result is that of the last rollout
  */
 export function awaitPods(

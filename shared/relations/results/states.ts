@@ -43,7 +43,10 @@ export interface CommitResult {
   carriedBy?: string | undefined;
   /** Whether later rollouts have followed, so that no retry or recovery can change the result. */
   isFinal?: boolean;
-  /** In the state `Settling`, the starts of that rollout and of the Release's oldest one that is settling. */
+  /**
+   * Set in the state `Settling`: when the commit's rollout started, and when the Release's oldest rollout that is still
+   * settling started.
+   */
   settling?: { startedAt: string; oldest: string };
   /** Why it has failed, from the Release's own redacted status. It quotes no other application. */
   cause?: string | undefined;
@@ -56,14 +59,14 @@ export interface CommitResult {
 export interface CommitRow extends CommitResult {
   /** As in `Release default/web`. For a supplier, it is the reader that lacks the values. */
   application: string;
-  /** The name of a converted Release in its tool, with its Cluster. */
+  /** The name that a converted Release has in Argo CD or Flux, together with the name of its Cluster. */
   title?: string | undefined;
   /** A `Manager` is a parent that is not among the roots, and may add or change some. */
   relation: "Root" | "Descendant" | "Manager" | "Supplier";
   isParent?: boolean;
   /** The name of the tool that deploys the application, or the observed children of a following root. */
   deployedBy?: string;
-  /** Set with `deployedBy` if Convoy cannot confirm that. */
+  /** Whether Convoy cannot confirm that the tool in `deployedBy` deploys the application. */
   isDeployerUnknown?: boolean;
   /** Whether a later commit has changed the application. */
   isReplaced?: boolean;

@@ -40,8 +40,9 @@ export interface SupplyLag {
   /** The name of the Release that lacks the values. */
   reader: string;
   /**
-   * `Behind` is a problem in which the commit has no part. `Unrendered` means that the commit changes a Release or set
-   * which may add the values, and which has no Render of it. Neither stops a wait.
+   * Why the reader lacks the values. `Behind` means that the supplier has a problem that the commit did not cause.
+   * `Unrendered` means that the commit changes a Release or set that may add the values, but has not rendered the
+   * commit yet. Neither of these two blocks `convoy wait`.
    */
   state: "Waiting" | "Verifying" | "Held" | "Failed" | "Superseded" | "Behind" | "Unrendered";
   message: string;

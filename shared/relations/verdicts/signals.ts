@@ -42,11 +42,12 @@ export function readSignals(release: Release, heartbeats: Staleness): Record<Pro
     if (current && statuses.includes(current.status)) return current;
     return hasNothingToCheck(state, type) ? Applied.current : undefined;
   };
-  // Starting to observe does not repair what a failed rollout has left.
+  // Observing does not clear a failure until the Release is healthy, because it repairs nothing that a failed rollout
+  // has broken.
   const isLeftBroken = isFailedResult(release.status?.history?.at(-1)?.result) && !ifCurrent("Healthy", "True");
   const observation = Applied.current?.reason === "ObserveOnly" && !isLeftBroken ? Applied.current : undefined;
   const deployer = readDeployer(release);
-  // A switch that is taken up again has not ended the gap yet.
+  // While a resumed switch is running, still no tool deploys the application, so the failure is not cleared yet.
   const isSwitching = deployer.type === "Neither" && deployer.isSwitching;
   return {
     Failed: {

@@ -11,8 +11,9 @@ export function describeUnpruned({ status }: Release): string[] {
 }
 
 /**
- * Returns the warning for a wait whose revision has been replaced. The later rollout's result does not show this problem
- * while that rollout is running or paused. The health of a parent only repeats that of its children.
+ * Returns a warning if the Release is unhealthy, for a wait whose revision a later one has replaced. The later
+ * rollout's result does not show a health problem while that rollout is running or paused. A parent gets no warning,
+ * because its health only repeats that of its children.
  */
 export function describeLaterHealth(release: Release): string[] {
   const problem = !release.spec.hub && describeCurrentProblem(release, "Healthy");

@@ -288,7 +288,8 @@ function observeRelease(
     const mayHaveDrifted = member.driftOutage || readReleaseState(live).conditions.InSync.stored?.status === "False";
     // Version 0.1.0 stored no appliedSettings. Without it, any spec change reapplies the Release and reverts its drift.
     if (mayHaveDrifted && live.status?.appliedSettings === undefined) {
-      const message = `Release ${live.metadata.name} is pinned once the upgraded Release controller has reconciled it`;
+      const message =
+        `The sources of Release ${live.metadata.name} will be pinned once the upgraded Release controller has reconciled it`;
       report(member, "SourceNotPinned", message);
     } else member.needsPin = !isHeld && member.unreachableSince === undefined;
   }

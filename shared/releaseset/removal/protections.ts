@@ -32,8 +32,9 @@ export function findMissedProtection(
 }
 
 /**
- * Whether the set protects objects that deleting the Release would delete, with a setting that has yet to reach it.
- * @param built the spec of the Release in the set's newest revision, which shows what a ConfigMap sets
+ * Whether the set has a setting, such as `deletionPolicy: Orphan`, that has not reached the Release yet and that would
+ * keep objects which deleting the Release now would delete.
+ * @param built the Release's spec in the set's newest revision, which includes the overrides from ConfigMaps
  */
 export function wouldKeepObjects(
   set: ReleaseSet,

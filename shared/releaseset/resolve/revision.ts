@@ -97,7 +97,7 @@ export class SetRevision {
   /** Stores the revision in a Render that the set owns, and returns its name. */
   async store(client: KubeClient, id: string): Promise<string> {
     const object = { apiVersion: API_VERSION, kind: "ReleaseSetRevision", metadata: { name: id }, spec: this.inputs };
-    // The Render is almost always new. With a status that lists none, it is created without a read.
+    // The Render is almost always new. The empty status makes `putRender` create it without reading it first.
     const owner = { kind: "ReleaseSet", metadata: this.set.metadata, status: {} };
     return (await putRender(client, owner, id, [object as unknown as Unstructured])).renderRef;
   }

@@ -53,7 +53,8 @@ export function recordStepDigests(context: StepContext): void {
     const releases = [...own, ...listGuarded(context, later)].flatMap(({ cluster, members }) =>
       members.map(({ item, digest = entry.revision }) => `${cluster} ${item} ${digest}`)
     );
-    // Without Releases nothing shows that two revisions are equal, and a cluster that joins would get the unreviewed one.
+    // Without Releases, nothing shows that two revisions are equal, so the revision ID is digested instead. Otherwise,
+    // a cluster that joins later could get a revision that nobody has reviewed.
     const content = releases.sort().join() || entry.revision;
     entry.stepDigests = { ...entry.stepDigests, [status.step]: sha256(content).slice(0, 12) };
   }

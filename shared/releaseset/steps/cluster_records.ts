@@ -139,7 +139,8 @@ export class ClusterRecords {
         unproven: unproven || undefined,
         rolledBack,
         failure: failure && { revision: failure.revision, step: failure.step, rolledBack: failure.rolledBack },
-        // A cluster that has left the set has no gates, but must not start a withdrawn revision, or any during a pause.
+        // No gates apply to a cluster that has left the set. It keeps its hold only so that it starts no withdrawn
+        // revision, and no revision at all while the set is paused.
         hold: selected.has(name) || spec?.suspend || hold?.revisions.some((id) => !valid.has(id)) ? hold : undefined,
       });
       if (!groups.has(text)) groups.set(text, { clusters: {}, ...JSON.parse(text) });

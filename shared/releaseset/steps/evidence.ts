@@ -31,7 +31,7 @@ export function describeNoClusters({ isFinal }: StepContext, group: readonly Clu
   const causes = group.map(({ cluster, members }) =>
     members.find(({ doubt }) => doubt)?.doubt ?? `${cluster} is unreachable`
   );
-  return wait(`No cluster of the current step can validate the revision: ${formatNames(causes)}; end that${hint}`);
+  return wait(`No cluster of the current step can validate the revision: ${formatNames(causes)}; resolve that${hint}`);
 }
 
 /**
@@ -76,7 +76,7 @@ export function checkItems(
   if (blocked.length > 0) return describeBlocked([...new Set(blocked.map(({ state }) => state))]);
   const causes = missing.map(({ state, member }) => member.doubt ?? `${state.cluster} is not healthy`);
   return wait(
-    `No cluster of the current step can validate the revision: ${formatNames(causes)}; end that, ${SKIP_HINT}`,
+    `No cluster of the current step can validate the revision: ${formatNames(causes)}; resolve that, ${SKIP_HINT}`,
   );
 }
 
@@ -99,7 +99,7 @@ export function checkDeletions(
     );
     if (next) {
       return wait(
-        `A deletion is not tested for ${next.cluster}, because ${releases[0]!.cause}; end that, ${SKIP_HINT}`,
+        `A deletion is not tested for ${next.cluster}, because ${releases[0]!.cause}; resolve that, ${SKIP_HINT}`,
       );
     }
   }

@@ -84,7 +84,7 @@ export function describeWithdrawn({ context, clusters, isPinned, targets }: Step
 export function describeTargets({ targets }: StepResult): string | undefined {
   const names = [...targets ?? []].map(([cluster, revision]) => `${revision} on ${cluster}`);
   return names.length > 0
-    ? `Other revisions passed last on some clusters, which get those: ${formatNames(names)}`
+    ? `Some clusters get a different revision, which is the last one that passed on them: ${formatNames(names)}`
     : undefined;
 }
 

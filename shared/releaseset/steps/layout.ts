@@ -40,7 +40,8 @@ const layouts = new WeakMap<ReleaseSet["spec"], string>();
 export function digestLayout({ spec }: ReleaseSet): string {
   if (layouts.has(spec)) return layouts.get(spec)!;
   const steps = (spec.strategy.steps ?? []).map(({ clusters, upTo }) => [clusters, upTo]);
-  // Convoy's API server rejects a change of the namespace, but a kube-apiserver with Convoy's CRDs does not.
+  // The namespace of the Clusters is part of the layout. Convoy's API server rejects a change of it, but a
+  // kube-apiserver with Convoy's CRDs does not.
   const { namespace } = spec.clusters;
   layouts.set(spec, sha256(canonicalJson(namespace === undefined ? steps : [namespace, steps])).slice(0, 12));
   return layouts.get(spec)!;

@@ -239,7 +239,8 @@ export class StepRecord {
     if (!entry || (entry.result === result && !message)) return;
     if (entry.result !== result) entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
     const describesResult = entry.trigger === "Promotion" || (entry.trigger === "Pin" && entry.result === "Failed");
-    // A retry does not undo a failure, and a rollout that was only slow says nothing about its successor.
+    // `stall` remembers a failure while it is retried. `Overdue` is cleared when the entry is superseded, because a
+    // rollout that was only slow says nothing about the next revision.
     if (entry.result === "Failed" && result === "Progressing") entry.stall = "Failed";
     if (result === "Superseded" && entry.stall === "Overdue") delete entry.stall;
     entry.result = result;

@@ -22,7 +22,7 @@ export class SoakTimer {
     return this;
   }
 
-  /** Whether this pass has read a period that is not over. */
+  /** Whether the current reconcile has read a soak period that is not over yet. */
   get isRunning(): boolean {
     return this.#current.values().some(({ ms, durationMs }) => ms < durationMs);
   }

@@ -1,14 +1,21 @@
-/** Records why a step's rollout is not getting through, so that a rollback of a later step leaves a healthy version. @module */
+/**
+ * Records in a step's history why its rollout is stalled, so that a rollback of a later step can end at a healthy
+ * version.
+ * @module
+ */
 import type { SetHistoryEntry } from "../../api/mod.ts";
 import { hasClusterRolledOut, participates, type StepResult } from "./context.ts";
 
 /**
- * Only time distinguishes a hook or a custom object that hangs from one that is still working, and a wait may end long
- * before the rollout's timeout.
+ * How long a step may roll out before it counts as `Overdue`. Only time distinguishes a hook or a custom object that
+ * hangs from one that is still working, and a wait may end long before the rollout's timeout.
  */
 const OVERDUE_MS = 120_000;
 
-/** Call it once the step has its state. A superseded entry keeps the fault that it had last. */
+/**
+ * Sets `stall` in the step's current history entry. Call it after the step's state is decided. A superseded entry is no
+ * longer updated, so it keeps its last value.
+ */
 export function recordStall(result: StepResult): void {
   const { entry } = result.context.record;
   if (entry) entry.stall = entry.result === "Progressing" ? findStall(result, entry) : undefined;

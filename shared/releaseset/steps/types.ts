@@ -45,7 +45,10 @@ export interface RolloutState {
   hasFailingPods?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
-  /** What another rollout controller waits for on purpose, or the lost node that blocks an update. No timeout ends that. */
+  /**
+   * Set while Flagger or Argo Rollouts waits on purpose, or while a lost node blocks an update. The rollout's timeout
+   * does not end such a wait.
+   */
   controllerWait?: { message: string; isTimed: boolean; isForNode?: boolean } | undefined;
   /** How the live objects differ from the Render. `isInPods` means that a workload runs another Pod template. */
   difference?: { message: string; isInPods: boolean } | undefined;
@@ -56,7 +59,10 @@ export interface RolloutState {
   driftOutage?: string | undefined;
   /** Whether the Release waits for a manual sync. It still runs its previous revision, so it is not unavailable. */
   awaitsSync?: boolean | undefined;
-  /** Whether it does so because it would change the objects of a Release that the hub does not have. */
+  /**
+   * Whether the Release waits for a manual sync because it would change the objects of another Release, which the hub
+   * does not have.
+   */
   overwrites?: boolean | undefined;
   /** Why the update is not running: it has failed and is being retried, or it waits for something else. */
   stall?: "Retrying" | "HeldBack" | undefined;
@@ -113,7 +119,7 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   problem?: { reason: string; message: string };
   /** Whether a user has pinned or rolled it back, or holds it after a failure. */
   isRejected?: boolean | undefined;
-  /** Whether nothing but a pause holds it, which leaves its cluster as it is. */
+  /** Whether a pause is the Release's only hold. A pause leaves the objects on its cluster as they are. */
   isOnlyPaused?: boolean | undefined;
   /** Whether the revision creates the Release, or changes its `dependsOn` or `clusterWave`. */
   changesOrder?: boolean | undefined;

@@ -71,7 +71,7 @@ export function describeWithheld({ input, record: { status: { step, withheld } }
   if (!withheld) return undefined;
   const { revision, reason } = withheld;
   if (reason === "Reverted") {
-    return `Revision ${revision} is not deployed, because the newest revision reverts changes of it`;
+    return `Revision ${revision} is not deployed, because the newest revision reverts changes that it made`;
   }
   return `Revision ${revision} still has changes that were rolled back, so the step waits for a fix. ` +
     `If it needs none, run convoy unpin releaseset/${input.metadata.name}${formatStepFlags(input, step, revision)}${
