@@ -307,7 +307,10 @@ function listMemberNames({ metadata, spec }: Release, set: ReleaseSet | undefine
   return [metadata.name, releaseName(set.metadata.name, spec.cluster.name, metadata.labels?.[SET_ITEM])];
 }
 
-/** Whether a set no longer selects the Release, so that it gets no further commit, whether it stays or awaits deletion. */
+/**
+ * Whether the Release's set no longer selects it. Such a Release gets no further commits, whether the set keeps it or
+ * is going to delete it.
+ */
 function isLeftBehind({ metadata }: Release, set: ReleaseSet | undefined): boolean {
   const { count, releases } = set?.status?.unmatched ?? {};
   return set !== undefined && set.spec.strategy.commits !== "Follow" && isCurrent(set.status, set) &&

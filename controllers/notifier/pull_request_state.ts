@@ -102,7 +102,7 @@ function describeMismatch(
   const subject = `GitRepository ${keyOf(repository)}`;
   const { pullRequests, ref } = repository.spec;
   if (!pullRequests || ref?.commit) {
-    return `${subject} lists no pull requests: set its spec.pullRequests, and follow a branch`;
+    return `${subject} lists no pull requests: set its spec.pullRequests, and follow a branch instead of spec.ref.commit`;
   }
   const path = /\/([^@]*)/.exec(listing?.target ?? "")?.[1];
   if (!path || pullRequests.type === spec.type && path.toLowerCase() === spec.commitStatus!.repository.toLowerCase()) {

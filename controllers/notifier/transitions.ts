@@ -138,7 +138,7 @@ function advance(
     state.rollout = toSeconds(failed.startedAt);
   }
   const last = history.at(-1);
-  // Under frequent commits, the last rollout is always settling.
+  // With frequent commits, the last rollout is always still settling, so look for the newest one that has settled.
   const settled = history.findLast(({ result, isSettling, startedAt }) =>
     result === "Succeeded" && !isSettling && toSeconds(startedAt) > state.rollout
   );

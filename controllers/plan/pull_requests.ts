@@ -26,7 +26,7 @@ import { readReason } from "./status.ts";
 
 /** Annotation: a digest of the Releases and sets that read the repository when the Plan was created. */
 const KNOWN_READERS = "convoy.kumodo.io/plan-readers";
-/** Annotation: a digest of those Releases among them that could not be fetched or rendered. */
+/** Annotation: a digest of the Releases in {@link KNOWN_READERS} that could not be fetched or rendered. */
 const KNOWN_FAILURES = "convoy.kumodo.io/plan-failures";
 /** Annotation: how many consecutive Plans before this one had a transient failure. */
 const RETRIES = "convoy.kumodo.io/plan-retries";
@@ -121,7 +121,8 @@ function scheduleRenewal(plan: Plan, { base, readers, failures }: Basis, now: nu
   const { metadata, status } = plan;
   if (!status?.completionTime) return NEVER;
   const hasNewBase = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[PLAN_BASE];
-  // A broken application gets no retries, but it can be repaired outside Git, as by creating a Secret.
+  // A Plan is not retried for a broken application. But that can be repaired outside Git, for example by creating a
+  // Secret, so plan again when the set of failing Releases changes.
   const mayBeRepaired = status.verdict === "Unavailable" && !isTransient(plan) &&
     failures !== metadata.annotations?.[KNOWN_FAILURES];
   const hasMoved = hasNewBase || mayBeRepaired || readers !== metadata.annotations?.[KNOWN_READERS];

@@ -30,7 +30,7 @@ export interface BuiltFolder {
   skipped: string[];
   /** The absolute paths of the files that were read. */
   files?: ReadonlySet<string>;
-  /** Whether no engine has run, because of {@link FolderView.mentions}. */
+  /** Whether rendering was skipped, because no input of the build matches {@link FolderView.mentions}. */
   lacksMention?: boolean;
 }
 
@@ -40,7 +40,10 @@ export interface FolderView {
   replaced?: ReadonlyMap<string, string>;
   /** Rules that hide files, as in `render.ignore`. */
   ignore?: readonly string[];
-  /** If all manifests are text and no input of the build matches this, no engine runs, and the result has no objects. */
+  /**
+   * A pattern for skipping irrelevant builds. If all manifests are text files and no input of the build matches it, the
+   * folder is not rendered, and the result has no objects.
+   */
   mentions?: RegExp;
 }
 

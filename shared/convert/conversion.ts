@@ -64,7 +64,10 @@ export class Conversion {
   readonly blockers: SwitchBlocker[] = [];
   /** The parents, as `KIND NAMESPACE/NAME`, whose removal from Git leaves what the object has deployed. */
   readonly keptWithout: string[] = [];
-  /** How the tool applies objects. As annotations, these settings would make the objects differ from the tool's. */
+  /**
+   * Settings for `convertedFrom` that say how Argo CD or Flux applies objects. They are not converted to annotations,
+   * because the rendered objects would then differ from those that the tool applies.
+   */
   readonly applying: Pick<
     ConvertedFrom,
     "force" | "serverSideApply" | "noTimeout" | "trackingLabel" | "storageNamespace" | "kindDifferences"

@@ -8,10 +8,16 @@ export const REDACTED = "<redacted>";
 
 /** The start of an object, a patch or a value that an error quotes. */
 const QUOTED = /(?<!\$)\{|\bmap\[|`|\n|\[patch: /;
-/** The signs of a Secret, a patch of one, a generator's literals, an inline credential, or a URL with a password. */
+/**
+ * Matches text that may be confidential: a Secret, a patch of one, a generator's literals, an inline credential, or a
+ * URL with a password.
+ */
 const SECRET_SIGNS = /secret|passw|pwd|token|credential|\w[_.-]?key|\b(string)?data\b|\w=\S|:\/\/\S*@/i;
 
-/** Returns the first problem. It ends before quoted text that may have Secret data, as Kustomize's errors can. */
+/**
+ * Returns a message for the first problem of a render error. The message is cut off before any quoted text that may
+ * contain Secret data, which Kustomize's errors can include.
+ */
 export function describeRenderError({ problems: [first] }: RenderError): string {
   const text = describeProblem(first!).replace(
     /accumulating .*recursed accumulation of path '\/(?:source\/)?([^']*)'/s,
@@ -20,7 +26,7 @@ export function describeRenderError({ problems: [first] }: RenderError): string 
   const start = text.search(QUOTED);
   const isCut = start >= 0 && (/\bSecret\b/.test(text) || SECRET_SIGNS.test(text.slice(start)));
   const shown = isCut ? `${text.slice(0, start)}…` : text;
-  // A YAML error quotes the start of a value, without its key.
+  // A YAML error quotes the start of a value without its key. That could be a secret, so the quote is always removed.
   return `cannot build ${shown.replace(/(!!\w+ )`[^`]*`/g, "$1…").replace(/\s*\n\s*/g, " ")}`;
 }
 

@@ -37,13 +37,16 @@ export function getObjectKey(object: JsonObject): string {
   return `${object.kind} ${namespace || "default"}/${name}`;
 }
 
-/** One of the tool's objects, with the tool's rules for deletion. */
+/** An Argo CD or Flux object, with that tool's rules for what it deletes. */
 export interface ToolNode {
   object: JsonObject;
   /** The keys of the objects that apply or generate it. The first one counts as its owner. */
   parents: readonly string[];
   /** Whether it deletes a child that it no longer lists. */
   prunes(child: JsonObject): boolean;
-  /** Whether its own deletion deletes the child, or without one, what it has deployed. */
+  /**
+   * Whether deleting this object also deletes `child`. Without `child`, whether it deletes what the object has
+   * deployed.
+   */
   cascades(child?: JsonObject): boolean;
 }

@@ -102,7 +102,10 @@ async function isUntouched(ctx: PlanContext, view: PlanSides, subject: Subject):
     !await mayEditFiles(ctx, merged) && await ctx.change.keepsDownloads(merged, view.editedSources);
 }
 
-/** Names the parent that has yet to prune the Release or its set, unless the change restores that manifest. */
+/**
+ * Returns a message that names the parent that is going to prune the Release or its set. Returns undefined if there is
+ * no such parent, or if the change restores the removed manifest.
+ */
 async function describeRemoval(ctx: PlanContext, view: PlanSides, release: Release): Promise<string | undefined> {
   const set = await ctx.predictor.findSet(release);
   const kind = set ? "ReleaseSet" : "Release";
@@ -126,7 +129,7 @@ async function mayEditSource(ctx: PlanContext, subject: Subject): Promise<boolea
 function listInheritedHolds(view: PlanSides, subject: Subject): string[] {
   const { key, edits } = subject;
   const { observeOnly, convertedFrom } = getSubjectRelease(subject).spec;
-  // The other tool reads Git itself, so it does not wait for the root's conversion.
+  // Argo CD or Flux reads Git itself, so a hold on the following root does not delay an application that it deploys.
   const isBypassed = (owner: string): boolean =>
     Boolean(observeOnly && convertedFrom && view.objects<Release>("live", "Release").get(owner)?.spec.render.convert);
   const held = edits.filter(({ owner, holds }) => owner !== key && holds.length > 0 && !isBypassed(owner));

@@ -1,4 +1,8 @@
-/** Finds the Argo CD and Flux objects that a change concerns, but that no following root reaches. @module */
+/**
+ * Finds the Argo CD and Flux objects that a change affects, but that no following root converts. The plan cannot check
+ * such objects, so it reports them as a limitation.
+ * @module
+ */
 import { LRUCache } from "lru-cache";
 import { type Release, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { unlessRejected } from "../../../shared/base/errors/mod.ts";
@@ -20,7 +24,7 @@ import type { PlanContext } from "./types.ts";
 
 interface CoveringRoot {
   release: Release;
-  /** The `reached` of its conversions of both sides. */
+  /** The absolute paths of the files that the root's conversion reaches, with or without the change. */
   reached: ReadonlySet<string>;
 }
 
@@ -31,13 +35,19 @@ const TYPE = new RegExp(`^(${GROUP})/\\w+ (${KIND})$`);
 const API_VERSION_LINE = new RegExp(`\\bapiVersion"?:\\s*["']?(${GROUP})/(?<!#.*)`);
 const KIND_LINE = new RegExp(`\\bkind"?:\\s*["']?(${KIND})\\b(?<!#.*)`);
 const READER_LINE = /\bkind"?:\s*["']?(Application|Kustomization)\b/;
-/** More files than these are counted. */
+/** The most files that a message names. It only counts the rest. */
 const MAX_NAMES = 10;
 
-/** The tools' objects, by the digest of their file. A template or a broken file has one object without fields. */
+/**
+ * Caches the Argo CD and Flux objects of each file, by the file's digest. A file that cannot be parsed, such as a
+ * template, is represented by one empty object.
+ */
 const toolObjects = new LRUCache<string, JsonObject[]>({ max: 50_000 });
 
-/** Names the roots of the plan's repository, and what they leave out. */
+/**
+ * Adds the following roots of the plan's repository to the report, and a limitation for the affected Argo CD and Flux
+ * objects that none of these roots reaches.
+ */
 export async function reportCoverage(
   ctx: PlanContext,
   view: PlanSides,
@@ -55,7 +65,7 @@ export async function reportCoverage(
   }
   const changed = [...roots].filter(([, root]) => changesRepository(change, sourceObjectKey(root)))
     .map(([key, release]) => ({ release, reached: findReached(key) }));
-  // The report says why a root is not converted.
+  // If a root cannot be converted, its coverage is unknown. The report already has the cause of that failure.
   if (!changed.every((root): root is CoveringRoot => root.reached !== undefined)) return;
   for (const key of new Set(changed.map(({ release }) => sourceObjectKey(release)))) {
     const repository = change.repositories.get(key)!;
@@ -65,7 +75,8 @@ export async function reportCoverage(
 }
 
 /**
- * Returns a message for the changed files with such objects, and one for the files whose objects deploy a changed folder.
+ * Returns up to two messages about the Argo CD and Flux objects that no root reaches. One names the changed files that
+ * define such objects. The other names the files whose objects deploy a changed folder.
  * @param releases all Releases that read the repository
  */
 async function describeUncovered(
@@ -123,7 +134,10 @@ async function describeUncovered(
   ];
 }
 
-/** Returns the folders whose objects are in the diff of a Release, because no conversion looks into them. */
+/**
+ * Returns the folders that Releases deploy as plain manifests. No conversion looks for Argo CD or Flux objects in them,
+ * so such objects appear in the diff of the Release and need no limitation.
+ */
 function listPlainFolders(releases: readonly Release[], roots: readonly CoveringRoot[]): string[] {
   const clusters = new Set(roots.map(({ release }) => release.spec.render.convert!.cluster.name));
   return releases.filter(({ spec: { convertedFrom: from, cluster, render } }) =>
@@ -137,7 +151,10 @@ function listAncestors(path: string): string[] {
   return [...parts.map((_, at) => `/${parts.slice(0, at + 1).join("/")}`), "/"];
 }
 
-/** Omits the root folder, which any repository has. */
+/**
+ * Returns the folders that an Application or a Kustomization deploys. It omits the top folder, because every repository
+ * has one, so that path does not show that the object reads this repository.
+ */
 function listFolders(object: JsonObject, urls: ReadonlySet<string>): string[] {
   const spec = getObject(object, "spec");
   const paths = getField(spec, "sourceRef", "kind") === "GitRepository" ? [getString(spec, "path")] : [
@@ -151,12 +168,15 @@ function isSame(a: JsonObject, b: JsonObject): boolean {
   return a.kind === b.kind && getField(a, "metadata", "name") === getField(b, "metadata", "name");
 }
 
-/** @param kinds matches the files that are worth parsing */
+/**
+ * Returns the Argo CD and Flux objects in a file, or one empty object if it seems to have some but cannot be parsed.
+ * @param kinds the file is parsed only if its text matches this pattern
+ */
 async function readToolObjects(file: ManifestFile, kinds: RegExp): Promise<JsonObject[]> {
   const key = file.digest && `${file.digest} ${kinds === KIND_LINE}`;
   const known = key && toolObjects.get(key);
   if (known) return known;
-  // A link can lead out of the repository.
+  // Reading fails for a symbolic link that leaves the repository. Such a file counts as empty.
   const data = await unlessRejected(ArtifactError, file.read());
   const text = (data && tryDecodeText(data)) ?? "";
   const documents = API_VERSION_LINE.test(text) && kinds.test(text) ? tryParseDocuments(text) : [];

@@ -63,7 +63,10 @@ export async function mayEditFiles(ctx: PlanContext, release: Release): Promise<
     await differs(values, (artifact) => digestValuesInputs(artifacts, artifact, render.helm, namespace));
 }
 
-/** Only the current spec of a parent counts, so that a change cannot exclude what it touches. */
+/**
+ * Determines whether the Release is excluded from the plan's check, by the plan itself or by a parent's
+ * `spec.hub.excludeFromCheck`. Only the parent's current spec counts, so that a change cannot exclude what it touches.
+ */
 export function findExclusion(
   { exclude }: PlanContext,
   view: PlanSides,
@@ -118,7 +121,7 @@ export function findChangedAccess(view: PlanSides, release: Release): Gap | unde
     return {
       cause: "Limitation",
       message:
-        "The change edits what a Grant allows it, and a plan uses only the current Grants. Merge the Grant first",
+        "The change edits what a Grant allows the Release, and a plan uses only the current Grants. Merge the Grant first",
     };
   }
   const error = readGrantedAccess(view, "base", release).denied;

@@ -54,6 +54,6 @@ export function listNewCycles({ before, after }: ReleaseChange, releases: Inform
     const member = releases.get(dependencyKey(release, name));
     return (member && readApplicationName(member)) ?? name;
   };
-  // The name of a converted Release has a dot.
+  // Show each converted Release under its application's name. The pattern finds them by the dot in their names.
   return [{ type: "Reject", message: cycle.message.replace(/[\w-]+(\.[\w-]+)+/g, rename) }];
 }

@@ -127,7 +127,10 @@ export class PlanSides {
     return this.objects<Cluster>(side, "Cluster").get(clusterKey(release));
   }
 
-  /** Lists the existing Releases that apply this one or its set after the merge, as they are now. The closest comes first. */
+  /**
+   * Lists the ancestors that the Release, or its set, has after the merge, starting with the direct parent. Only
+   * Releases that already exist are listed, each in its current state.
+   */
   listParents(release: Pick<Release, "metadata">): Release[] {
     const findOwner = (kind: string, key: string): string | undefined => {
       const live = this.objects("live", kind).get(key);

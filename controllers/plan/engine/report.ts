@@ -59,7 +59,8 @@ export class ReportBuilder {
     const removal = isPlaceholder(getSubjectRelease(subject)) ? "Update" : "Uninstall";
     const action = !subject.merged ? removal : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;
-    // A parent has a Release only while it has an error or objects of its own. Without one, it has no chart to compare.
+    // A converted parent application has a Release only while it has an error or objects of its own. If that Release
+    // appears or disappears, the application stays, so report an update. One side then has no chart to compare.
     const isStayingParent = subject.isEmptied || subject.isFilled;
     const set = labels?.[RELEASE_SET];
     const origin = readReportOrigin(getSubjectRelease(subject));

@@ -106,7 +106,10 @@ export async function expandSet(
   return subjects;
 }
 
-/** A set that cannot be resolved on either side holds the check only if the change edits it or the files of a Release. */
+/**
+ * Returns the report entry for a set that cannot be resolved with or without the change. If the change edits the set or
+ * the files of one of its Releases, the entry holds the check unless the set is excluded. Otherwise it is just `note`.
+ */
 async function weighBrokenSet(
   ctx: PlanContext,
   view: PlanSides,

@@ -16,7 +16,8 @@ import { leavesWithOrphaningParent } from "../../../shared/release/changes/conve
 
 const TWO_WRITERS: Gap = {
   cause: "Failure",
-  message: "A ReleaseSet and a parent Release both change it, so the result depends on their order. Remove it from one",
+  message:
+    "A ReleaseSet and a parent Release both change it, so the result depends on their order. Remove it from one of them",
 };
 const LEAVES_PARENT: Gap = {
   cause: "Limitation",
@@ -48,7 +49,7 @@ export class SubjectSelector {
       view.objects<Release>("live", "Release").values(),
       ({ metadata }) => `${metadata.namespace}/${metadata.labels?.[RELEASE_SET] ?? ""}`,
     );
-    // The parent of a removed set decides about its Releases.
+    // Sets that the change removes are not expanded, because their parent decides what happens to their Releases.
     for (const [key, set] of view.objects<ReleaseSet>("merged", "ReleaseSet")) {
       const { namespace, name, deletionTimestamp } = set.metadata;
       if (deletionTimestamp) continue;
@@ -114,7 +115,10 @@ export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
 }
 
-/** Returns what `simulateDeletions` says about the application of a converted Release, or about its ApplicationSet. */
+/**
+ * Returns whether and why Argo CD or Flux can delete the application of a converted Release, according to
+ * `simulateDeletions`. For a Release of a set, it uses the result for the ApplicationSet.
+ */
 function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDeletion"] {
   const set = base?.metadata.labels?.[RELEASE_SET];
   if (!set) return view.findEdit("Release", key)?.toolDeletion;
@@ -122,7 +126,7 @@ function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDe
     const [namespace, name] = one.key.split("/");
     return namespace === base.metadata.namespace && setLabel(name!) === set;
   })?.toolDeletion;
-  // The simulation ends at the ApplicationSet, whose Applications may lack the finalizer.
+  // The simulation covers only the ApplicationSet. An Application without the finalizer uninstalls nothing.
   return deletion && base.spec.deletionPolicy === "Orphan" ? { ...deletion, uninstalls: false } : deletion;
 }
 
@@ -130,19 +134,22 @@ function findOwner(view: PlanSides, edited: string): Release | undefined {
   return view.objects<Release>("merged", "Release").get(view.findEdit("Release", edited)?.owner ?? "");
 }
 
-/** Whether the parent deletes a Release without uninstalling it. That does not stop the tool that deploys it. */
+/**
+ * Whether the Release's objects stay on the cluster when its parent deletes it. If Argo CD or Flux deploys the
+ * application, the parent's decision to keep them does not count, because that tool can still delete them.
+ */
 function isKeptByConvoy(view: PlanSides, release: Release, remaining: readonly Release[]): boolean {
   const keepsObjects = !isRemovedByTool(release) && view.findEdit("Release", keyOf(release))?.keepsObjects;
   return keepsObjects || leavesWithOrphaningParent(release, remaining);
 }
 
-/** Whether the application of a converted Release applies that of one of the others. */
+/** Whether the application of a converted Release is, in Argo CD or Flux, a parent of one of the `others`. */
 function hasChildren(release: Release | undefined, others: readonly Release[]): boolean {
   const origin = release?.spec.convertedFrom;
   return origin !== undefined && others.some(({ spec }) => spec.convertedFrom?.parents?.includes(formatOrigin(origin)));
 }
 
-/** Returns the Releases that the parent of an edited one has on one side of the change. */
+/** Returns the Releases on one side of the change that have the same parent as the Release with the key `edited`. */
 function listSiblings(view: PlanSides, side: "base" | "merged", edited: string): Release[] {
   const parent = view.findEdit("Release", edited)?.owner;
   return [...view.objects<Release>(side, "Release")].flatMap(([key, release]) =>

@@ -63,9 +63,11 @@ export interface Edit extends Record<PlanSide, Unstructured | null | undefined> 
   owner: string;
   /** The key of another Release that owns the object now. The edit counts only if that Release gives it up. */
   takenFrom?: string | undefined;
-  /** Whether it deletes a Release without uninstalling it. */
+  /** Whether the edit deletes a Release without uninstalling its objects. */
   keepsObjects?: true;
-  /** What the other tool does to the origin of a converted Release or ReleaseSet. */
+  /**
+   * Set if Argo CD or Flux can delete the object that this Release or set was converted from, or if that leaves Git.
+   */
   toolDeletion?: ToolDeletion;
   /** What the edit waits for. */
   holds: string[];

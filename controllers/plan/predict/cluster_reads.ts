@@ -119,7 +119,10 @@ export async function checkReader(
   if (repeatsLookups(side.release) && mayLookUp(job.job)) {
     const sides = await renderChange(ctx, { before: side, after: { ...side } });
     const gap: Gap | undefined = sides.hidesTemplates
-      ? { cause: "Limitation", message: "Secret data has a template that may look up an object" }
+      ? {
+        cause: "Limitation",
+        message: "Secret data has a template that may look up an object, which a plan cannot check",
+      }
       : explainChangedLookup(sides, edits);
     if (gap) return gap;
   }

@@ -14,20 +14,20 @@ export function isPlaceholder({ spec, status }: Release): boolean {
   return spec.convertedFrom?.error !== undefined && !status?.next && !activeRender(status);
 }
 
-/** Whether the application is switched, and Argo CD would deploy it again after recreating its Application. */
+/** Whether the application is switched to Convoy, but Argo CD would deploy it again if it recreated its Application. */
 export function canReturnToArgoCd({ spec }: Release, root: Release | undefined): boolean {
   const convert = root?.spec.render.convert;
   return !spec.observeOnly && spec.convertedFrom?.tool === "ArgoCD" && convert !== undefined && !convert.finished;
 }
 
-/** Says that a move can end the switch of an application. */
+/** Adds a note that moving a switched application to another parent can return it to Argo CD. */
 export function reportSwitchedMove(findings: Findings, release: Release, move: string): void {
   const effect =
     "If Argo CD deletes the stopped Application and creates it again, Argo CD deploys it instead of Convoy";
   findings.add("Note", undefined, `${move}. Its objects stay. ${effect}. ${describeNewSwitch(release)}`);
 }
 
-/** Says that a switched application returns to Argo CD if it is removed and restored. */
+/** Adds a note that a switched application returns to Argo CD if it is removed from Git and later restored. */
 export function reportToolInRemoval(findings: Findings, release: Release, releases: PlanContext["releases"]): void {
   if (canReturnToArgoCd(release, releases.get(getOwner(release)?.release ?? ""))) {
     const message =
@@ -36,7 +36,10 @@ export function reportToolInRemoval(findings: Findings, release: Release, releas
   }
 }
 
-/** Says that the change restores a switched application whose switch no longer counts. */
+/**
+ * Adds a note if the change restores an application that was switched to Convoy, but whose stopped Application no
+ * longer exists. Such an application returns to Argo CD.
+ */
 export function reportLapsedSwitch(findings: Findings, before: Release | undefined, release: Release): void {
   const { lapsedSwitch, tool } = release.spec.convertedFrom!;
   if (!lapsedSwitch || lapsedSwitch === before?.spec.convertedFrom?.lapsedSwitch) return;

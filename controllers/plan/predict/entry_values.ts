@@ -1,6 +1,7 @@
 /**
- * Finds out whether a change may make a parent compute with a hidden value of the entry point. A plan converts the change only
- * with references, so it reads the templates instead.
+ * Detects whether a change may make a parent's template compute with a hidden value of the entry point, for example by
+ * encoding it. A plan converts the change with references in place of those values, so it cannot see the real result.
+ * It inspects the templates instead.
  * @module
  */
 import { ENTRY_VALUE, hasEntryValue } from "../../../shared/api/mod.ts";
@@ -11,15 +12,18 @@ import { listSources, prepareRender, RenderError, type RenderJob } from "../../.
 import { Placeholders } from "./placeholders/placeholders.ts";
 import { explainHiddenEffect } from "./placeholders/uses.ts";
 
-/** A substitution of Flux that cuts, replaces, converts or measures its variable. */
+/** Matches a Flux substitution that cuts, replaces, converts or measures its variable, such as `${name:0:3}`. */
 const SUBSTITUTION = /\$\{(#\w|\w+([#%/^,]|:[ \d]))[^}]*\}/g;
-/** A selector of an ApplicationSet, or an action that is more than a parameter. */
+/** Matches a selector in an ApplicationSet, or a template action that does more than insert a parameter. */
 const SET_EXPRESSION = /"selector":\{[^}]*\}|\{\{(?!-? *[-.\w/[\]]+ *-?\}\}).*?\}\}/g;
-/** An action of Helm whose result for a placeholder is a placeholder, but whose result for a reference is no reference. */
+/**
+ * Matches a Helm template action that hashes, encodes or decodes a value. Such an action turns a placeholder into a
+ * placeholder, but does not turn a reference into a reference.
+ */
 const ENCODING = /\{\{[^{}]*\b(\w+sum|b32enc|b64dec|b64enc|htpasswd|bcrypt)\b[^{}]*\}\}/g;
 
 class References extends Placeholders {
-  /** The texts that `tpl` has run are not known. */
+  /** Always true, because it is unknown which templates Helm's `tpl` has run during the conversion. */
   override hidesTemplates = true;
 
   override occursIn(text: string): boolean {
@@ -27,7 +31,10 @@ class References extends Placeholders {
   }
 }
 
-/** Returns why the conversion of the change may differ from the one after the merge. */
+/**
+ * Returns a message if a template may compute with a hidden value of the entry point, so that the plan's conversion may
+ * differ from the one after the merge.
+ */
 export async function explainEntryValueUse(
   merged: ConvertedRepository,
   base: ConvertedRepository | undefined,
@@ -42,7 +49,7 @@ export async function explainEntryValueUse(
     "values or applications, or hold some until convoy bootstrap --from runs again";
 }
 
-/** Returns the charts of the parents that see a reference. */
+/** Returns the render jobs of the parents' charts whose Helm settings contain a reference to a hidden value. */
 async function prepareCharts(converted: ConvertedRepository | undefined): Promise<Map<string, RenderJob>> {
   const jobs = new Map<string, RenderJob>();
   for (
@@ -55,7 +62,7 @@ async function prepareCharts(converted: ConvertedRepository | undefined): Promis
   return jobs;
 }
 
-/** Lists each expression together with where it stands. */
+/** Lists the expressions that may compute with a hidden value. Each is prefixed with the place where it occurs. */
 function listExpressions(converted: ConvertedRepository | undefined, charts: Map<string, RenderJob>): Set<string> {
   if (!converted) return new Set();
   const { builds, following: { root, report, external } } = converted;

@@ -1,4 +1,4 @@
-/** Decides whether a failure is the change's own. One that the base has too is not held against it. @module */
+/** Decides whether the change has caused a failure. The change is not blamed for one that the base has too. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";

@@ -1,6 +1,7 @@
 /**
- * Finds the dependencies that a change gives Flux, and that may never be ready. It reads Flux's own objects, because a
- * Kustomization that applies only other Flux objects has no Release.
+ * Finds the dependency cycles and the missing dependencies that a change adds to Flux objects, which could make Flux
+ * wait forever. It reads Flux's own objects, because a Kustomization that applies only other Flux objects has no
+ * Release.
  * @module
  */
 import { objectItems } from "../../../shared/base/json_fields/mod.ts";
@@ -10,7 +11,9 @@ import { Takeovers } from "../../../shared/convert/follow/takeover.ts";
 
 export interface OrderProblems {
   cycles: string[];
-  /** These fail no plan, because something outside the repository can apply the object. */
+  /**
+   * Messages about missing dependencies. They fail no plan, because those can be applied from outside the repository.
+   */
   missing: string[];
 }
 
@@ -20,7 +23,7 @@ type Waits = ReadonlyMap<string, readonly string[]>;
 export function findNewOrderProblems(base: ConvertedRepository, merged: ConvertedRepository): OrderProblems {
   const [baseNodes, nodes] = [indexNodes(base), indexNodes(merged)];
   const [before, after] = [indexWaits(base, baseNodes), indexWaits(merged, nodes)];
-  // The repair of a parent only reveals the dependencies below it.
+  // If the change repairs a parent, the dependencies below it only become visible. They do not count as new.
   const wasHidden = (node: FluxNode | undefined): boolean =>
     node !== undefined &&
     (baseNodes.has(node.key) ? Boolean(baseNodes.get(node.key)!.problem) : wasHidden(node.parent));
@@ -33,7 +36,7 @@ export function findNewOrderProblems(base: ConvertedRepository, merged: Converte
       if (!nodes.has(other) && (isNew || baseNodes.has(other))) {
         problems.missing.push(
           `${key} depends on ${other}, which the plan did not find. ` +
-            "Flux does not apply the first until the second exists: correct spec.dependsOn, unless the cluster has that object",
+            "Flux does not apply an object until its dependency exists: correct spec.dependsOn, unless the cluster has that object",
         );
       }
       const path = isNew && !inCycles.has(key) && findPath(after, other, key);
@@ -52,7 +55,10 @@ function indexNodes({ following }: ConvertedRepository): ReadonlyMap<string, Flu
   return node?.cluster.nodes ?? new Map();
 }
 
-/** Omits the objects that Flux does not reconcile. The Releases of the switched ones report their own order. */
+/**
+ * Maps each Flux object to the objects that it waits for. It omits those that Flux does not reconcile, including the
+ * ones that are switched to Convoy, whose Releases report their own dependency problems.
+ */
 function indexWaits({ following }: ConvertedRepository, nodes: ReadonlyMap<string, FluxNode>): Waits {
   const takeovers = new Takeovers(following.root.settings, undefined);
   const active = nodes.values().filter((one) => deploys(one) && !one.isInactive && !takeovers.decide(one.key).isWanted);
@@ -62,7 +68,7 @@ function indexWaits({ following }: ConvertedRepository, nodes: ReadonlyMap<strin
   ]]));
 }
 
-/** Returns the shortest chain of waits, with both of its ends. */
+/** Returns the shortest chain of dependencies that leads from `from` to `to`, including both. */
 function findPath(waits: Waits, from: string, to: string): string[] | undefined {
   const paths = new Map([[from, [from]]]);
   for (const [key, path] of paths) {

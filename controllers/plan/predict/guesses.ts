@@ -40,7 +40,8 @@ export function listGuesses(merged: unknown, shown: unknown, real: unknown): [pa
  */
 export function listUnknownPaths(merged: unknown, shown: unknown, real: unknown, known: readonly unknown[]): string[] {
   const listPaths = (from: unknown, to: unknown): string[] => listGuesses(from, to, real).map(([path]) => path);
-  // A guess stays one if a known manifest has the guessed value. Names pair the items of lists.
+  // Blank the guessed values, so that a guess is still reported if a known manifest has the same value. Names are kept,
+  // because list items are paired by name.
   const blank = mapGuesses(merged, shown, real, "", (value, path) => path.endsWith("/name") ? value : SUBSTITUTE);
   const others = known.map((manifest) => listPaths(blank, manifest));
   return listPaths(merged, shown).filter((path) => others.every((other) => other.includes(path)));

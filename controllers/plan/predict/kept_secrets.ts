@@ -1,4 +1,8 @@
-/** Previews the return of a Secret with generated values that a prune or an uninstall has kept. @module */
+/**
+ * Previews a change that adds a Secret with generated values back to a Release, while that Secret is still on the
+ * cluster because an earlier prune or uninstall kept it.
+ * @module
+ */
 import { type Release, rendersSecrets } from "../../../shared/api/mod.ts";
 import { checkOwnership, wasApplied } from "../../../shared/cluster/apply/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
@@ -19,8 +23,9 @@ export function isKeptSecret(live: Unstructured, release: Release): boolean {
 }
 
 /**
- * Returns the manifest for a dry run, or undefined if the rollout keeps none of the live values. No value of the change
- * meets a live one: a generated key has its live value, and any other existing key has a substitute.
+ * Returns the Secret's manifest for a dry run, or undefined if the rollout keeps none of the live values. A generated
+ * key gets its live value, and every other existing key gets a substitute. The dry run therefore never compares a value
+ * of the change with a live one, which could confirm a guess.
  *
  * @param probe the merged objects with other placeholders and generated values
  */

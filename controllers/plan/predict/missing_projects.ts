@@ -1,4 +1,8 @@
-/** Finds the AppProjects that a change leaves missing. One that the base lacks and uses too exists outside Git. @module */
+/**
+ * Finds the AppProjects that Applications use after a change, but that the repository does not define. If the base also
+ * uses such a project without defining it, the project is assumed to exist outside Git.
+ * @module
+ */
 import { getString } from "../../../shared/base/json_fields/mod.ts";
 import type { ConvertedRepository } from "../../../shared/convert/follow/convert_repository.ts";
 import { getNamespacedName, getObjectKey } from "../../../shared/convert/objects.ts";
@@ -7,7 +11,7 @@ export function listNewMissingProjects(base: ConvertedRepository, merged: Conver
   const known = indexMissing(base);
   return [...indexMissing(merged)].filter(([project]) => !known.has(project)).map(([project, application]) =>
     `${application} needs AppProject ${project}, which the plan did not find. ` +
-    "Argo CD does not sync it until that exists: correct spec.project, unless the cluster has that project"
+    "Argo CD does not sync the Application until the project exists: correct spec.project, unless the cluster has that project"
   );
 }
 

@@ -71,7 +71,10 @@ export class PlannedPeers {
     );
   }
 
-  /** Returns a Release that may create any object. Another tool can deploy one that Convoy has never rendered. */
+  /**
+   * Returns the key of a peer whose objects are unknown, so that it may create any object. This includes an observing
+   * Release that Convoy cannot render, because another tool may still deploy its application.
+   */
   findUnknownProvider(): string | undefined {
     const peer = [...this.#listDeployed(), ...this.#broken.filter(({ release }) => release.spec.observeOnly)]
       .find((peer) => !peer.objects && this.#isTenant(peer));

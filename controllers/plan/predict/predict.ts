@@ -86,7 +86,7 @@ export async function predict(
   };
   const settings = before && after ? listChangedSettings(before.release, after.release) : [];
   const origin = after?.release.spec.convertedFrom;
-  // The root shows the settings of a converted Release, in the tool's own fields.
+  // A converted Release gets no note, because its root's diff shows the edit in the Argo CD or Flux object.
   if (origin) ctx.findings.prediction.isChanged = settings.length > 0;
   else if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);
   if (origin) reportLapsedSwitch(ctx.findings, ctx.atBase.release, release);
@@ -172,7 +172,7 @@ async function predictRemoval(
       return await useCluster(ctx, run, { objects, run });
     }
     if (keepsObjects) return;
-    // With a cluster, the base is rendered with real Secret data.
+    // Quote the error only without a cluster. With one, the base is rendered with real Secret data.
     const cause = ctx.standIn && base instanceof RenderFailure ? `: ${base.message}` : "";
     return findings.addGap(
       "Limitation",
@@ -281,7 +281,7 @@ function replaceBase(
     // Convoy has deployed nothing, but another tool may have.
     if (base instanceof RenderFailure && selectMode(release) === "Observe") {
       const effect = "all its objects appear as added, and its deletions are unknown";
-      // With a cluster, the base is rendered with real Secret data.
+      // Quote the error only without a cluster. With one, the base is rendered with real Secret data.
       const cause = standIn ? `: ${base.message}` : "";
       findings.addGap("Limitation", undefined, `it cannot be rendered without the change, so ${effect}${cause}`);
     }
@@ -304,7 +304,10 @@ function toFacts({ shown, hiddenSpans }: BaseRender | MergedRender): RenderFacts
 
 type ClusterStep = (ctx: ClusterContext) => Promise<void>;
 
-/** @param offline replaces `run` if there is no connection. Its cluster has the `objects` */
+/**
+ * Runs a step of the prediction against the Release's cluster, and reports a failure to use the cluster as a gap.
+ * @param offline the step to run instead if there is no connection. It sees a fake cluster that has its `objects`
+ */
 async function useCluster(
   ctx: PredictContext,
   run: ClusterStep,
@@ -328,7 +331,7 @@ async function useCluster(
     if (!failure) return;
     const { cause, message } = excuseExistingFailure(failure, { hasSameInputs: keepsSettings(ctx) }) ?? failure;
     findings.addGap(cause, undefined, message);
-    // What the cluster has answered before the outage is more exact.
+    // Predict offline only if the cluster gave no results before the outage, because those are more exact.
     if (failure.facts.isUnreachable && findings.prediction.consequences.length === length) await runOffline();
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;

@@ -68,7 +68,7 @@ export class Predictor {
     return await hasChangedInputs(await this.#start(), normalize(before), normalize(after));
   }
 
-  /** Whether both sides give the engines the same job, although a folder that the render lists may differ. */
+  /** Whether both sides have the same render job. They can even if the change edits a folder that the render lists. */
   protected async hasSameJob(before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
     const ctx = await this.#start();
     const digest = (side: ReleaseSide) =>
@@ -77,7 +77,10 @@ export class Predictor {
     return typeof base === "string" && base === await digest(after);
   }
 
-  /** Bad input and unavailable clusters become part of the prediction. @throws if the hub fails or `signal` aborts */
+  /**
+   * Renders both sides of a change. Bad input and unavailable clusters do not throw, but become part of the prediction.
+   * @throws if the hub fails or `signal` aborts
+   */
   async render({ before, after, pending, ...rest }: ReleaseChange, signal: AbortSignal): Promise<RenderedChange> {
     const change = {
       before: before && normalize(before),
@@ -135,7 +138,7 @@ export class Predictor {
   }
 }
 
-/** Returns the limitation if the side only lacks a Secret of a read-only Cluster. */
+/** Returns a limitation if the side failed to render only because a read-only Cluster denies access to a Secret. */
 function findWithheldSecret(
   ctx: PlanContext,
   side: ReleaseSide | undefined,
@@ -146,7 +149,10 @@ function findWithheldSecret(
   return cause ? new RenderFailure("Limitation", cause) : undefined;
 }
 
-/** Renders without the cluster if that does not answer, or withholds a Secret. A failure of that render may be due to what it lacks. */
+/**
+ * Renders both sides. If the cluster is unreachable or denies access to a Secret, it renders them again without the
+ * cluster. If that fails too, it normally returns the first result, because the missing cluster data may be the cause.
+ */
 async function renderDespiteOutage(
   ctx: PlanContext,
   change: ReleaseChange,
@@ -166,7 +172,7 @@ async function renderDespiteOutage(
     findData: () => undefined,
   });
   const rendered = await renderChange(offline, change);
-  // If the base does without the Secret, a failure of the merge is the change's own.
+  // If only the merged side needs the Secret, it must render too. Otherwise its failure is blamed on the change.
   const required = withheldBase ? [rendered.base] : [rendered.base, rendered.merged];
   if (required.some((side) => side instanceof RenderFailure)) return { ctx, sides };
   return { ctx: offline, sides: rendered, outage: { cause: failure.cause, message: failure.message } };

@@ -87,7 +87,7 @@ export interface MergedRender extends Pick<ResolvedRender, "action" | "digests">
 export interface RenderedSides extends Pick<Prediction, "toolDeletions"> {
   base: BaseRender | RenderFailure | undefined;
   merged: MergedRender | RenderFailure | undefined;
-  /** For a following root, the edits of the tool's objects. */
+  /** For a following root, the Argo CD or Flux objects that the change edits. */
   settings: SettingsEdit[];
   /** For a following root, the cycles and the missing objects that the change makes applications wait for. */
   order: OrderProblems | undefined;
@@ -97,7 +97,7 @@ export interface RenderedSides extends Pick<Prediction, "toolDeletions"> {
   /** What the merged side reads from the cluster. */
   lookups: SideRenderer["lookups"];
   readsCapabilities: boolean;
-  /** For a following root, what the conversions of both sides have reached. */
+  /** For a following root, the absolute paths of the files that its conversion reaches on either side. */
   reached: ReadonlySet<string> | undefined;
   /** The names of the values and variables that have placeholders. */
   replaced: string[];
@@ -142,7 +142,7 @@ export async function renderChange(
     async capabilities(...args) {
       reads.readsCapabilities = true;
       const found = await ctx.loader.capabilities(...args);
-      // Without a cluster's list, the entries are additions to Helm's own.
+      // If the cluster's API versions are unknown, edit `moreApiVersions`, which is added to Helm's built-in list.
       const field = found.apiVersions ? "apiVersions" : "moreApiVersions";
       return editApiVersions ? { ...found, [field]: editApiVersions(found[field] ?? []) } : found;
     },
@@ -210,7 +210,10 @@ export async function renderChange(
   };
 }
 
-/** Without a cluster, no render with the real values can show whether a chart that fails on both sides is broken. */
+/**
+ * Returns the merged side, but turns its failure into a limitation if the base fails alike and placeholders may be the
+ * cause. Without a cluster, the plan cannot render with the real values to see whether the chart is really broken.
+ */
 function blamePlaceholders(
   placeholders: Placeholders,
   job: RenderJob,
@@ -229,7 +232,10 @@ function blamePlaceholders(
   return new RenderFailure("Limitation", `with placeholders, it fails with and without the change: ${message}`);
 }
 
-/** A failure is left for the render of the base to report. */
+/**
+ * Renders the base and returns a test for the values that need no placeholder. It ignores failures, because the regular
+ * render of the base reports them.
+ */
 async function findPublicValues(renderer: SideRenderer): Promise<IsPublic> {
   const attempt = async <T>(run: () => Promise<T>): Promise<T | undefined> => {
     const result = await catchFailures(renderer.side.release, run);
@@ -303,7 +309,7 @@ async function renderMerged(
   const empty = checkEmptyRender(release, source, result.shown, base && selectManagedObjects(base.shown).length > 0);
   const shown = base?.restoreNames(result.shown) ?? result.shown;
   const next = base?.restoreNames(result.next) ?? result.next;
-  // Without a cluster, every generated value would count as new.
+  // Without a cluster, every generated value in `next` would count as new, so compare only the shown objects.
   const isSame = base &&
     (ctx.standIn ? equalJson(shown, base.shown) : equalJson(next, base.shown) && equalJson(base.current, base.real));
   const isChanged = !base || (base.job.digest !== job.digest && !isSame);
@@ -416,7 +422,7 @@ async function resolveMerged(
     base?.job.digest !== job.digest &&
     (fresh === objects || !equalJson(fresh, shown));
   if (!renews) return { shown, fresh, next: objects, action, notes, digests };
-  // The fixed values stand for the deployed ones, of which an upgrade renews some.
+  // Treat the fixed generated values as the deployed ones, and render again to see which of them an upgrade renews.
   const findShown = createCounterpartFinder(shown);
   const isSame = base && equalJson(shown, base.resolved.objects) &&
     equalJson(readChartVersion(job), readChartVersion(base.job)) &&

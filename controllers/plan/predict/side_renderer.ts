@@ -125,7 +125,10 @@ const UNCHECKED: EntryCheck = { revealed: {}, held: [], heldSources: [] };
 export class SideRenderer {
   /** Whether a manifest has had fresh values. */
   hasGenerated = false;
-  /** Whether the engine has rejected a chart regardless of its values. The pipeline drops that error, which is unmasked. */
+  /**
+   * Whether Helm has rejected the chart for a cause that no values can change. It is recorded here because the render
+   * pipeline drops the engine's original error, in which Secret data is not masked.
+   */
   hadChartError = false;
   /** The lookups that were made with placeholders. Those of the real base may have secret arguments. */
   readonly lookups: LookupResponse["request"][] = [];
@@ -161,7 +164,10 @@ export class SideRenderer {
     );
   }
 
-  /** Compares a root's conversion with the real values, as the Release controller does. Only the base may use it. */
+  /**
+   * Checks a following root's conversion against one with the real values of its entry point, as the Release controller
+   * does, and returns the corrections. Call it only for the base, because it reads real Secret data.
+   */
   async checkEntryValues(): Promise<EntryCheck | undefined> {
     await this.#prepare(readRealData(this.side), () => ({}), true);
     return this.converted?.following.root.check;

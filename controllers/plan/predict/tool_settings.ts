@@ -1,4 +1,8 @@
-/** Shows a change of a followed repository's settings as a diff of the Argo CD or Flux objects that their authors edit. @module */
+/**
+ * Shows changed settings in a followed repository as a diff of the Argo CD or Flux objects, because users edit those
+ * and not the converted Releases.
+ * @module
+ */
 import { formatOrigin, type Release } from "../../../shared/api/mod.ts";
 import { equalJson, isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { findCredential, maskCredentials } from "../../../shared/convert/credentials.ts";
@@ -13,13 +17,13 @@ const TOOL_API = /(\.fluxcd\.io|^argoproj\.io)\//;
 export interface SettingsEdit {
   from: Unstructured;
   to: Unstructured;
-  /** Empty for an object that is not in Git. */
+  /** The file that defines the object. It is empty if the object is not in Git. */
   file: string;
 }
 
 /**
- * Returns the tool's objects that both sides have, and that differ. An application reports its own install or removal.
- * The Applications of an edited ApplicationSet only repeat that edit.
+ * Returns the Argo CD or Flux objects that exist on both sides and differ. Added and removed applications are omitted,
+ * because their Releases report that. So are the Applications of an edited ApplicationSet, which only repeat its edit.
  */
 export function listSettingsEdits(base: ConvertedRepository, merged: ConvertedRepository): SettingsEdit[] {
   const before = indexSettings(base);
@@ -33,7 +37,10 @@ export function listSettingsEdits(base: ConvertedRepository, merged: ConvertedRe
   });
 }
 
-/** Omits an object that was refused, which may be for a credential, and one that is known only from an earlier commit. */
+/**
+ * Returns the Argo CD or Flux objects of a conversion by key. It omits those that failed to convert, because they may
+ * contain a credential, and those that are known only from an earlier commit.
+ */
 function indexSettings({ following }: ConvertedRepository): Map<string, InputObject> {
   const known = following.report.all.values().filter(({ error, from: { object, parent } }) =>
     error === undefined && TOOL_API.test(String(object.apiVersion)) &&
@@ -63,7 +70,10 @@ export function toSettingsDiff(root: Release, edits: readonly SettingsEdit[]): U
   return toReportDiff({ ...content, isStrict: false }, { withSections: true, files });
 }
 
-/** Lists the lines that look confidential. A chart can put an inline value into a Secret, whose diff hides it. */
+/**
+ * Lists the lines of a value that look confidential and must be masked. A chart can put an inline value into a Secret,
+ * and this diff must not show what the Secret's diff hides.
+ */
 function listCredentials(value: JsonValue, key: string): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => listCredentials(item, key));
   if (isObject(value)) {
@@ -76,11 +86,11 @@ function listCredentials(value: JsonValue, key: string): string[] {
   const text = String(value);
   const isHidden = isCredentialKey(key) || findCredential(text, "text") !== undefined ||
     /ENC\[|-----BEGIN [A-Z ]*PRIVATE KEY/.test(text) || (/^(url|repoURL)$/.test(key) && maskCredentials(text) !== text);
-  // A text can be a values file.
+  // A string can hold a whole values file, so also check the key of each line.
   return text.split("\n").filter((line) => isHidden || isCredentialKey(/^\s*([\w.-]+): +\S/.exec(line)?.[1] ?? ""));
 }
 
-/** By convention, `existingSecret` has the name of a Secret. */
+/** Whether the key suggests a credential. Keys such as `existingSecret` do not, because they only name a Secret. */
 function isCredentialKey(key: string): boolean {
   return CREDENTIAL_KEY.test(key) && !/existing/i.test(key);
 }

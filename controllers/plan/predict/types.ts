@@ -44,16 +44,19 @@ export interface ReleaseChange {
   exclusion?: Exclusion | undefined;
   /** Set if the Release is removed, but its application stays as a parent without objects of its own. */
   isEmptied?: boolean | undefined;
-  /** Names a move of the application or of a parent that can make the other tool reinstall it, or end its switch. */
+  /**
+   * Describes a move of the application, or of one of its ancestors, to another parent. It is set if the move can make
+   * Argo CD or Flux reinstall the application, or take it back from Convoy.
+   */
   parentChange?: string | undefined;
 }
 
-/** Whether a Release may pass the check without a render. */
+/** Says whether a Release is excluded from the plan's check, which can then pass without rendering it. */
 export interface Exclusion {
-  /** The name by which to exclude it. */
+  /** The name to pass to `--exclude` in order to exclude the Release. */
   name: string;
   isExcluded: boolean;
-  /** Whether a parent could exclude it. */
+  /** Whether the Release has a parent, which could exclude it with `spec.hub.excludeFromCheck`. */
   hasParent: boolean;
 }
 
@@ -70,7 +73,7 @@ export interface RenderedChange {
   reached?: ReadonlySet<string> | undefined;
   /** What the renders have used instead of real inputs. */
   substitutes: { placeholders: string[]; hasLookups: boolean; readsCapabilities: boolean };
-  /** Returns `after` with the masks of a diff. */
+  /** Returns the objects of `after`, with confidential values masked as in a diff. */
   listMasked(): Unstructured[];
   /** Reads the cluster and sends dry runs. It also reports why a side could not be rendered. */
   predict(peers: readonly PlannedPeer[], signal: AbortSignal, fleet?: PlannedFleet): Promise<Prediction>;
@@ -105,7 +108,7 @@ export interface PlannedFleet {
   releases: Informer<Release>;
   /** The current Clusters, without the freezes that the change removes. */
   clusters: Informer<Cluster>;
-  /** The keys of those that the change affects. Their status does not describe it. */
+  /** The keys of the Releases that the change affects. Their status does not reflect the change yet. */
   affected: ReadonlySet<string>;
   /** The keys of those that the change affects, and that are not going to deploy it by themselves. */
   held: ReadonlySet<string>;
@@ -125,7 +128,9 @@ export interface Prediction {
   heldObjects?: ReadonlySet<string>;
   /** The IDs of the Releases that a parent deletes without uninstalling them. */
   orphanedReleases?: Set<string>;
-  /** For a following root, the result of `simulateDeletions`. */
+  /**
+   * For a following root, the applications that Argo CD or Flux can delete, or that leave Git. See `simulateDeletions`.
+   */
   toolDeletions?: ReadonlyMap<string, ToolDeletion> | undefined;
   charts?: ChangedVersion[];
   diff?: UnformattedDiff | undefined;
@@ -136,7 +141,7 @@ export interface Prediction {
 /** What is known about a cluster without a connection to it. */
 export interface ClusterStandIn {
   capabilities(release: Release): Capabilities;
-  /** Returns the path of the chart above the Release that gets values from outside Git, if there is one. */
+  /** Returns the path of an ancestor application's chart that gets values from outside Git, if the Release has one. */
   findMissingValues?(release: Release): string | undefined;
   /** Returns the manifest of a ConfigMap or Secret on the cluster, without the change. */
   findData(release: Release, reference: Parameters<ReplaceData>[0]): Unstructured | undefined;

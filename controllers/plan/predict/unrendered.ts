@@ -1,4 +1,7 @@
-/** Decides what it means for the check that the merged side of a Release cannot be converted, fetched or rendered. @module */
+/**
+ * Decides how it affects the plan's check if a Release cannot be converted, fetched or rendered after the merge.
+ * @module
+ */
 import type { ConvertedFrom, Release } from "../../../shared/api/mod.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
 import { isTemplateRunError } from "../../../shared/render/pipeline/engine/mod.ts";
@@ -21,7 +24,10 @@ interface Context extends Pick<PlanContext, "standIn"> {
   atBase: AtBase;
 }
 
-/** The change is not blamed for an object that was already unconvertible, whatever its error. */
+/**
+ * Reports that an Argo CD or Flux object cannot be converted. If the base cannot convert it either, the change is not
+ * blamed, even if the errors differ.
+ */
 export function reportConversionError(ctx: Context, change: ReleaseChange, from: ConvertedFrom): void {
   const { error = "", file = "" } = from;
   const message = error.includes(file) ? error : `${file}: ${error}`;
@@ -48,7 +54,7 @@ export function reportRenderFailure(ctx: Context, change: ReleaseChange, failure
   report(ctx, change, existing ? new RenderFailure(breaksBase ? "Limitation" : "Broken", existing.message) : failure);
 }
 
-/** An exclusion does not hide that the change itself breaks a working application. */
+/** Reports a render failure. An exclusion applies to it, unless the change itself breaks a working application. */
 function report({ findings, atBase }: Context, { exclusion }: ReleaseChange, failure: RenderFailure): void {
   const worked = atBase.breaksBase || (atBase.render !== undefined && !(atBase.render instanceof RenderFailure));
   const { cause, message } = exclusion && !(failure.cause === "Failure" && worked)
@@ -64,7 +70,7 @@ export function applyExclusion({ cause, message }: Gap, exclusion: Exclusion): G
   if (isExcluded) return { cause: "Limitation", message: `${name} is excluded from the check: ${message}` };
   if (cause === "Broken") return { cause, message: `${message}. Repair ${name}, or ${describeExclusion(exclusion)}` };
   if (cause !== "Unavailable") return { cause, message };
-  // Without the name, the Releases of one outage share an entry in the summary.
+  // Write NAME instead of the real name, so that the Releases of one outage share an entry in the summary.
   const remedy = describeExclusion({ ...exclusion, name: "NAME" });
   return { cause, message: `${message}. If the application stays unavailable, ${remedy}` };
 }

@@ -16,9 +16,12 @@ export interface Settings {
   namespace?: string | undefined;
   /** If set, it receives `resource.exclusions`, which is otherwise only reported. */
   exclusions?: Exclusion[];
-  /** If set, it receives the dropped settings that affect only certain kinds. `clusters` has patterns of server URLs. */
+  /**
+   * If set, the conversion adds to this list the settings that Convoy drops and that affect only certain kinds.
+   * `clusters` has patterns for the server URLs of the clusters on which a setting applies.
+   */
   kindDifferences?: (KindDifference & { clusters?: string[] })[];
-  /** The timeout of a sync, if there is one. It is at least a Release's default. */
+  /** Argo CD's sync timeout, if it has one. It is raised to a Release's default timeout if it is shorter. */
   timeout?: string;
   /** The value of `application.instanceLabelKey`. */
   trackingLabel?: string;
@@ -54,7 +57,7 @@ export interface ApplicationContext {
   /** Reports how to copy a Secret, and returns the name of the copy. Unset if the output is not printed. */
   needSecret?: ((origin: SecretOrigin) => string) | undefined;
   settings: Settings;
-  /** The tool that each plugin stands for, by the plugin's name. */
+  /** The render type, such as Helm, to use in place of each Argo CD plugin, by the plugin's name. */
   plugins?: ConvertSettings["plugins"];
   /** The references of all ImageUpdaters. */
   updaters?: readonly ApplicationRef[];

@@ -5,7 +5,7 @@ import { getObjectKey } from "../objects.ts";
 
 const AUTHORIZED_STAGE = "kargo.akuity.io/authorized-stage";
 
-/** Returns why Convoy would miss a promotion, and the fix. */
+/** If a Kargo Stage may edit the Application, returns a message on why Convoy would miss its promotions, with a fix. */
 export function describeKargoStage(application: object): string | undefined {
   const stage = getString(application, "metadata", "annotations", AUTHORIZED_STAGE);
   if (!stage) return undefined;

@@ -10,7 +10,10 @@ const LUA =
   "Convoy does not run Lua, so rollouts may wait less or longer: check its built-in rules, or write a HealthRule";
 const UNKNOWN = "Convoy has no equivalent";
 const DEFAULT_TIMEOUT_SECONDS = 300;
-/** The customizations of a kind that affect only Argo CD's UI, its load, or a comparison that Convoy makes by the schema. */
+/**
+ * The resource customizations in argocd-cm that Convoy can ignore. They affect only Argo CD's UI, its load, or a
+ * comparison for which Convoy uses the kind's schema.
+ */
 const HARMLESS_CUSTOMIZATIONS = ["actions", "ignoreResourceUpdates", "knownTypeFields", "health.lua.useOpenLibs"];
 
 /** Matches `KEY=VALUE`. The first match decides. An entry without a reason needs no setting in Convoy. */
@@ -62,7 +65,7 @@ const OTHER_PARAMETERS: [RegExp, string?][] = [
   [/^controller\.sync\.timeout\.seconds=[1-9]/, "it is raised to 5m, because a Release also waits for health"],
   [/^controller\.sync\.wave\.delay\.seconds=(?![0-2]$)/, "Convoy does not pause between waves"],
   [/^reposerver\.allow\.oob\.symlinks=true$/, "Convoy follows no symbolic link that leaves the repository"],
-  // The other values of the keys above, and the keys that the conversion reads.
+  // The remaining entries are not reported. First, other values of the keys above, and keys that the conversion reads.
   [/^\w+\.(dryrun|enable\.(progressive\.syncs|git\.submodule)|sync\.(timeout|wave\.delay)\.seconds)=/],
   [/^reposerver\.(allow\.oob\.symlinks|include\.hidden\.directories)=/],
   [/^applicationsetcontroller\.(policy|enable\.(policy\.override|new\.git\.file\.globbing))=/],
@@ -78,7 +81,10 @@ const OTHER_PARAMETERS: [RegExp, string?][] = [
   ],
 ];
 
-/** Whether the conversion reports a key of argocd-cm, or with `isParameter` of argocd-cmd-params-cm, as a loss. */
+/**
+ * Whether the conversion reports that Convoy does not reproduce this setting.
+ * @param isParameter whether the key is in argocd-cmd-params-cm instead of argocd-cm
+ */
 export function isReportedSetting(key: string, value: JsonValue, isParameter: boolean): boolean {
   const [, reason, impact] = findReason(isParameter ? OTHER_PARAMETERS : OTHER_KEYS, key, String(value).trim());
   return reason !== undefined && impact !== "Minor";
@@ -126,7 +132,7 @@ function addKindDifference(
   scope: { kinds: string[]; except?: string[]; clusters?: string[] },
 ): void {
   const key = field.path.replace(/^data\W+|"\]/g, "");
-  // All health checks share one entry, because the spec of each Release has the list.
+  // All health checks share one entry to keep the list short, because it is stored in the spec of each Release.
   const message = `${reason === LUA ? "a health check" : key} in argocd-cm: ${reason}`;
   const same = kindDifferences?.find((one) => one.message === message && !one.clusters && !scope.clusters);
   if (same) same.kinds.push(...scope.kinds);

@@ -47,7 +47,8 @@ export function removeStopRules({ kind, spec }: JsonObject): void {
   if (!Array.isArray(rules)) return;
   spec[key] = rules.filter(isNeeded);
   if (!rules.some(isNeeded)) delete spec[key];
-  // A difference names the position of another option. The parent's other rules depend on this one.
+  // Remove the option too, because reported differences name the other options by index, which it could shift. It stays
+  // if the parent has other ignore rules, because those depend on it.
   const policy = getObject(spec, "syncPolicy");
   if (rules.length > 0 && !rules.some(isNeeded) && Array.isArray(policy.syncOptions)) {
     policy.syncOptions = policy.syncOptions.filter((option) => option !== RESPECT);

@@ -47,7 +47,8 @@ export async function readKustomization({ checkout, path, ignore }: Folder): Pro
 /**
  * Returns the objects before variables are substituted. Each has the file that defines it.
  * @param spec the spec of the Kustomization
- * @param isFollowed whether folded scalars change as in Flux. An import keeps them, and notes that
+ * @param isFollowed whether this is for a following root, which changes folded YAML scalars (`>`) as Flux does. An
+ * import leaves them unchanged, and adds a note
  * @throws RenderError, ConversionError
  */
 export async function buildLikeFlux(

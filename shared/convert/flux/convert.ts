@@ -125,7 +125,8 @@ export class Converter {
       getFolderSource: (folder) => this.#getFolderSource(node, conversion, folder),
     };
     const release = await (isChart ? convertHelmRelease : convertKustomization)(context);
-    // Flux restarts no workload for its configuration. Under a following root, `convertedFrom` has this effect.
+    // Flux does not restart a workload when its configuration changes, so an import turns that off. Under a following
+    // root, `convertedFrom` already has this effect.
     if (!node.cluster.isFollowed) release.render = { ...release.render as Spec, restartOnConfigChange: false };
     useFluxStatus(node, release, conversion);
     convertDeletion(node, release, conversion);
@@ -235,7 +236,8 @@ export class Converter {
         );
       }
       for (const note of node.notes) conversion.note(note);
-      // A root has copied its entry point from the cluster, so that has no location and cannot differ from Git.
+      // An object without a file is the root's entry point. It was copied from the cluster, so it cannot differ from
+      // Git.
       readInstructions(conversion.fields.at("metadata"), node.cluster.isFollowed && !node.location);
       return convert(conversion);
     }, node.cluster.label);

@@ -14,12 +14,15 @@ export type Captures = ReadonlyMap<string, string>;
 
 const PLACEHOLDER = /\{(\w+)\}/g;
 
-/** Every Kustomization of a conversion looks up its artifact, and a pattern lists a large part of the repository. */
+/**
+ * Caches the artifacts of each generator. Every Kustomization of a conversion looks up its artifact, and matching a
+ * path pattern lists a large part of the repository.
+ */
 const expansions = new WeakMap<FluxNode, Map<string, GeneratedArtifact>>();
 
 /**
- * Returns the artifacts by key. With `spec.pathPattern`, there are some for each matching folder.
- * @param findCheckout returns the files of a source. Without them, a pattern matches no folder.
+ * Returns the generator's artifacts by key. With `spec.pathPattern`, each matching folder gets its own artifacts.
+ * @param findCheckout returns the files of a source. If they are not available, the pattern matches no folder.
  */
 export function listGeneratedArtifacts(
   generator: FluxNode,
@@ -34,7 +37,7 @@ export function listGeneratedArtifacts(
   return expansions.getOrInsertComputed(generator, () => expand(generator, matchFolders(checkout, folders)));
 }
 
-/** Replaces each `{NAME}`. An unknown name stays. */
+/** Replaces each `{NAME}` in the text with the capture of that name. Unknown names are left as they are. */
 export function fillCaptures(text: string, captures: Captures): string {
   return text.replace(PLACEHOLDER, (placeholder, name) => captures.get(name) ?? placeholder);
 }

@@ -47,7 +47,8 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
   const isSuspended = installsFlux && !node.cluster.isFollowed;
   if (installsFlux) conversion.blockers.push(INSTALLS_FLUX);
   if (isSuspended) conversion.note("it installs Flux, so its Release is suspended and never deletes anything");
-  // By default, an upgrade has the method of the install, which was client-side before Flux 2.8.
+  // Only an explicit setting counts. By default, an upgrade applies objects the way that the install did, which was
+  // client-side before Flux 2.8.
   if (spec.peek("upgrade.serverSideApply") === "enabled" && spec.peek("install.serverSideApply") !== false) {
     conversion.applying.serverSideApply = true;
   }
@@ -95,7 +96,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
     retentionPolicy: readRetention(spec),
     drift: {
       mode: spec.string("driftDetection.mode") === "enabled" ? "Correct" : "Report",
-      // The rules affect only drift detection. A Helm upgrade applies the fields.
+      // Flux's ignore rules affect only drift detection. A Helm upgrade still applies the fields.
       ignore: readDriftIgnore(spec.items("driftDetection.ignore"))?.map((rule) => ({ ...rule, applyChanges: true })),
     },
     // A parent's expressions also apply to the objects of a chart, if its healthChecks name them.
@@ -152,10 +153,10 @@ async function readChart(context: ReleaseContext): Promise<Chart> {
   return { source, ignore, name: String((source.oci as Spec | undefined)?.repository) };
 }
 
-/** helm-controller creates an OCIRepository from such a chart template. */
+/** Converts a chart template that has the fields of an OCIRepository, from which helm-controller creates one. */
 function readInlineRepository({ node, conversion, spec }: ReleaseContext): Chart {
   const template = spec.at("chart.spec");
-  // An API server can add the defaults of a HelmChart, and refuses other values.
+  // Ignore these HelmChart fields: the API server can fill in their defaults, and it refuses any other values here.
   template.ignore("version", "reconcileStrategy");
   const { kind, spec: registry, artifact } = convertOciRepository(node, conversion, template);
   const name = conversion.addSource(kind, { ...registry, interval: registry.interval ?? spec.string("interval") });
@@ -208,7 +209,10 @@ function noteStorage({ node, conversion, spec }: ReleaseContext, targetNamespace
   const configured = spec.string("storageNamespace") ?? node.namespace;
   const storage = new Fields(node.object).string("status.storageNamespace") ?? configured;
   if (storage !== targetNamespace) {
-    conversion.note(`Helm's record is in namespace ${storage}; remove it from there`, "Minor");
+    conversion.note(
+      `Helm's record is in namespace ${storage}; remove it from there once Convoy deploys the application`,
+      "Minor",
+    );
     if (storage !== node.namespace) conversion.applying.storageNamespace = storage;
   }
 }
@@ -237,7 +241,7 @@ function readUninstall(spec: Fields): void {
   uninstall.drop("timeout", "a Release has one timeout", "Minor");
 }
 
-/** Reports the checks that Flux skips. */
+/** Reports the validations that the HelmRelease turns off, but that Convoy still performs. */
 function readValidation(spec: Fields, dropsUnknownFields: boolean): void {
   const reasons = {
     disableSchemaValidation:

@@ -104,7 +104,7 @@ export class FluxNode implements InputObject {
   readonly children: FluxNode[] = [];
   readonly notes: string[] = [];
   parent: FluxNode | undefined;
-  /** The keys of the Kustomizations that have another copy of the object. */
+  /** The keys of the Kustomizations other than `parent` that also apply this object. */
   readonly otherParents: string[] = [];
   /** The Kustomization whose folder has the object. Unlike `parent`, it is unset for an object that already runs. */
   creator: FluxNode | undefined;
@@ -190,7 +190,10 @@ export class FluxCluster {
   bootstrap: { checkout: Checkout; source: string } | undefined;
   /** Set while following: returns the checkout if a source is the followed branch. No other source has one. */
   findFollowed: ((source: FluxNode) => Checkout | undefined) | undefined;
-  /** Set if the Releases are only rendered. They then need no identity, and read all followed files from this GitRepository. */
+  /**
+   * Set if the Releases will only be rendered, and never deployed. They then need no identity, and read all files of
+   * the followed repository from the GitRepository with this name.
+   */
   offline: { repository: string } | undefined;
   /** The controllers' `--default-service-account`, by the kind that they reconcile. */
   readonly defaultAccounts = new Map<string, string>();

@@ -1,7 +1,7 @@
 /** Recognizes the objects that a ResourceSet of the Flux Operator generates. @module */
 import { getString } from "../../base/json_fields/mod.ts";
 
-/** Returns a text such as `ResourceSet shop/apps` for an object of the cluster, if one has generated it. */
+/** Returns the ResourceSet that has generated a live object, in the form `ResourceSet shop/apps`, if there is one. */
 export function findResourceSet(object: object): string | undefined {
   const [namespace, name] = ["namespace", "name"].map((key) =>
     getString(object, "metadata", "labels", `resourceset.fluxcd.controlplane.io/${key}`)

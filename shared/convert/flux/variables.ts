@@ -11,7 +11,7 @@ const NAME = new RegExp(VARIABLE_NAME);
 const CLUSTER_VARIABLE = "which only the cluster can read";
 /** Finds the placeholders of {@link FluxCluster.inventsVariables}. */
 export const INVENTED_VALUE = /\bplaceholder-for(-[a-z\d]+)+/g;
-/** The fields that select files, so that a placeholder would lead to none. */
+/** Matches the fields that select the files to deploy. A placeholder in one of them would select no files. */
 const SELECTING_FIELD = /^spec\.(path|components|sourceRef|chart|chartRef|url|ref)\b/;
 
 /** Returns the settings that are equivalent to `spec.postBuild`, or undefined if Flux substitutes nothing. */
@@ -220,7 +220,7 @@ export class PostBuild {
   }
 }
 
-/** Whether the error of a conversion is that the object needs a variable that only the cluster has. */
+/** Whether a conversion error says that the object needs a variable whose value only the cluster has. */
 export function needsClusterVariable(error: string): boolean {
   return error.includes(CLUSTER_VARIABLE);
 }

@@ -53,7 +53,10 @@ export interface BuildMemory {
   remember(node: FluxNode, applied: Applied): void;
   /** The result has no `files`, and its HelmReleases have no values. */
   recall(node: FluxNode): Applied | undefined;
-  /** @throws ConversionError if the Kustomization leads to more than can be stored */
+  /**
+   * Checks that the Kustomization may be built.
+   * @throws ConversionError if it leads to more objects than the root can store
+   */
   checkBuild(node: FluxNode): void;
 }
 

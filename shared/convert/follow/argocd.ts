@@ -75,7 +75,7 @@ class TreeConverter {
     const keys = [...new Set(projects.flatMap((project) => listRestrictions(project)))].join(", ");
     const names = projects.map((project) => getNamespacedName(project).name).join(", ");
     this.following.report.general.push(
-      `Convoy does not enforce the restrictions (${keys}) of these AppProjects, so a plan can pass that Argo CD refuses: ${names}`,
+      `Convoy does not enforce the restrictions (${keys}) of these AppProjects, so a plan can pass for a change that Argo CD refuses: ${names}`,
     );
   }
 
@@ -187,7 +187,7 @@ class TreeConverter {
     conversion.blockers.push(...listBlockers(entry, context));
     for (const message of listKargoStages(entry)) {
       conversion.note(message);
-      // A blocker would hold the commits of an application that is switched already.
+      // Add no blocker to an application that is already switched, because that would stop its commits from deploying.
       if (isSwitchWanted(this.following.root.settings, getObjectKey(entry.object))) continue;
       conversion.blockers.push({ reason: "Unsupported", message });
     }

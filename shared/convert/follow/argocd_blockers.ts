@@ -32,7 +32,10 @@ export function* listBlockers(entry: Entry, context: ProjectContext): Iterable<S
   if (restriction) yield { reason: "Restricted", message: `${restriction}: ${CONSENT}` };
 }
 
-/** Kargo's edit of an app of apps can change the specs of its children. */
+/**
+ * Yields a message for the Application and for each of its ancestors that a Kargo Stage may edit. Ancestors count
+ * because an edit of an app of apps can change the specs of its children.
+ */
 export function* listKargoStages(entry: Entry): Iterable<string> {
   for (let at: Entry | undefined = entry; at; at = at.parent) {
     const message = at.object.kind === "Application" && describeKargoStage(at.object);

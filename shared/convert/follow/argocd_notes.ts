@@ -37,7 +37,10 @@ export function describeUnknownFields(project: JsonObject): string[] {
     .map((key) => `${spec.key(key).path}: Convoy has no equivalent`);
 }
 
-/** Returns the dropped settings of argocd-cm that hold on a cluster. Only the render shows which kinds an application has. */
+/**
+ * Returns the settings of argocd-cm that Convoy drops and that affect certain kinds on this cluster. They are not
+ * filtered by kind here, because only the render shows which kinds an application has.
+ */
 export function listKindDifferences(
   { settings, clusters }: ProjectContext,
   cluster: ClusterReference,

@@ -19,7 +19,7 @@ import type { Following } from "./following.ts";
 /** An Application, ApplicationSet or AppProject. */
 export interface Entry extends InputObject {
   parent?: Entry | undefined;
-  /** The keys of the entries that have another copy of it. */
+  /** The keys of the entries other than `parent` that also apply or generate this object. */
   otherParents?: string[];
   children: Entry[];
   /** For each source that renders Argo CD's objects, by the suffix of its Release, whether it renders others too. */
@@ -47,9 +47,15 @@ export interface ArgoTree {
 /** Stops a tree in which each level generates new names. */
 const MAX_DEPTH = 32;
 const MAX_ENTRIES = 20_000;
-/** No root can store more Releases, so a larger set fails before its templates are rendered. */
+/**
+ * The most Applications that an ApplicationSet may generate. No root can store more Releases, so a larger set fails
+ * before its templates are rendered.
+ */
 const MAX_GENERATED = 12_000;
-/** The rest of the line with the API version, and the next line, in an object of Argo Workflows, Rollouts or Events. */
+/**
+ * Matches what follows `apiVersion: argoproj.io/v1alpha1` in an object of Argo Workflows, Rollouts or Events, up to the
+ * end of the `kind` line. These share their API group with Argo CD.
+ */
 const OTHER_ARGO_KIND = /["']?\r?\n *kind: (Cluster|Cron)?(Workflow|Rollout|Analysis|Experiment|Event|Sensor)\w*\r?\n/;
 /** Only a source with such a text can render an object that configures Argo CD. */
 const MENTIONS_ARGO = new RegExp(
@@ -61,7 +67,10 @@ const REMOTE_TOOL = /\/argoproj\/argo-cd(\.git)?\/.*manifests\/(?!crds)|^chart a
 const TOOL_CHART = /\bname"?:\s*["']?argo-cd["']?\s*(?=[,}#]|$)/;
 /** The entries of Argo CD's Secrets that are no credentials. */
 const PUBLIC_KEYS = ["name", "server", "url", "type", "project", "namespaces", "enableOCI", "insecureOCIForceHttp"];
-/** The files by which a folder shows its tool. A kustomization can include the chart next to it, so it comes first. */
+/**
+ * The files that show which tool renders a folder. Kustomizations come first, because one can include the chart that is
+ * next to it.
+ */
 const TOOL_FILES = [
   ["kustomization.yaml", "Kustomize"],
   ["kustomization.yml", "Kustomize"],
@@ -312,7 +321,10 @@ class TreeWalker {
   }
 }
 
-/** Names the option that declares the plugin, if its folder suggests one. */
+/**
+ * Returns the error for an Application that uses a plugin. If its folder has a kustomization or a chart, the error
+ * suggests the matching `--plugin` option.
+ */
 export function explainPlugin(following: Following, { source, message }: PluginError): ConversionError {
   const [name, path, url, revision] = ["plugin.name", "path", "repoURL", "targetRevision"]
     .map((field) => String(source.peek(field) ?? ""));

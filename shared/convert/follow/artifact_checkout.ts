@@ -40,7 +40,7 @@ export class ArtifactCheckout extends Checkout {
   readonly remotes: readonly string[];
   readonly url = undefined;
   readonly branch = undefined;
-  /** The builds so far, except those without a mention. A build that has failed has no objects. */
+  /** The builds so far, except those skipped because of {@link FolderView.mentions}. A failed build has no objects. */
   readonly builds: { path: string; settings: RenderSettings; objects: BuiltFolder["objects"] }[] = [];
   /** The absolute paths of the files that the builds have read, and of the folders whose build has failed. */
   readonly reached = new Set<string>();
@@ -97,7 +97,8 @@ export class ArtifactCheckout extends Checkout {
     view: FolderView = {},
   ): Promise<BuiltFolder> {
     await this.#countBuild();
-    // Recording results repeats their build, so that a random one does not pass for a computed one.
+    // `computed` is part of the cache key, so that the build runs again once computed values are recorded. Otherwise a
+    // random value could be mistaken for one that is computed from a hidden value.
     const computed = this.convert.computed?.length && hasEntryValue(settings) ? this.convert.computed : null;
     const key = sha256(
       canonicalJson([
@@ -131,7 +132,9 @@ export class ArtifactCheckout extends Checkout {
     return result;
   }
 
-  /** Returns the files that a build of the folder finds, up to its first error. It runs no engine for manifests in text. */
+  /**
+   * Returns the files that a build of the folder reads, up to its first error. Manifests in text form are not rendered.
+   */
   async listInputs(path: string): Promise<ManifestFile[]> {
     const found: ManifestFile[] = [];
     const record = (files: ManifestFile[]): ManifestFile[] => (files.forEach((file) => found.push(file)), files);

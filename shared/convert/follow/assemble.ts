@@ -32,7 +32,11 @@ export interface Assembled {
   notes: string[];
 }
 
-/** @param isStopped asks the cluster about an object, given as `KIND NAMESPACE/NAME` */
+/**
+ * Assembles the Releases and sources that a following root applies, from the outcomes of its conversion and from its
+ * last Render.
+ * @param isStopped asks the cluster whether an object, given as `KIND NAMESPACE/NAME`, is still stopped by a switch
+ */
 export async function assemble(
   following: Following,
   nameRelease: NameRelease,
@@ -126,7 +130,7 @@ export function readOrigin(release: OutputObject): ConvertedFrom {
   return (getReleaseSpec(release).convertedFrom ?? {}) as ConvertedFrom;
 }
 
-/** Stands for an object that only the last Render has. */
+/** Returns a stub with the kind, name and file of an Argo CD or Flux object that only the root's last Render knows. */
 function recallObject(previous: readonly OutputObject[], key: string): InputObject | undefined {
   const origin = previous.map(readOrigin).find((one) => formatOrigin(one) === key);
   if (!origin) return undefined;

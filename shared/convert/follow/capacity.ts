@@ -1,4 +1,8 @@
-/** Finds the object that makes a conversion too large to store, so that it fails instead of the root. @module */
+/**
+ * Finds the Argo CD or Flux object that makes a conversion too large to store, so that only this object fails, and not
+ * the whole root.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import { formatOrigin } from "../../api/mod.ts";
 import { formatNumber } from "../../base/format/mod.ts";
@@ -11,7 +15,10 @@ import { isRelease, readOrigin } from "./assemble.ts";
 const MIB = 2 ** 20;
 /** The hub's limit for a request, less room for metadata and for the placeholders of refused objects. */
 const MAX_REQUEST_BYTES = 3 * MIB - 16 * 1024;
-/** The largest write to the root's inventory is that of the health loop. This is one entry without its names. */
+/**
+ * The size of one entry of the root's inventory, without its kind, namespace and name. It is the size in the health
+ * loop's write, which is the largest write to the inventory.
+ */
 const ENTRY_BYTES = 244;
 /** The limits of a render, less room for labels. */
 const MAX_TOTAL_BYTES = 60 * MIB;
@@ -25,7 +32,9 @@ interface Limit {
   max: number;
   measure(object: OutputObject): number;
   message: string;
-  /** Whether it limits the inventory, which also lists placeholders and the objects that await pruning. */
+  /**
+   * Whether the limit applies to the root's inventory, which also lists placeholders and objects that await pruning.
+   */
   isInventory?: boolean;
 }
 
@@ -52,7 +61,8 @@ interface Growth {
 }
 
 /**
- * Returns the errors of the objects that must fail, by `KIND NAMESPACE/NAME`. Only what has grown can fail.
+ * Chooses the objects that must fail so that the conversion fits the size limits, and returns their errors by
+ * `KIND NAMESPACE/NAME`. Only objects that have grown since the last Render are chosen.
  * @param refused the objects that have failed for this reason already
  */
 export function findExcess(
@@ -96,7 +106,10 @@ function addGrowth(node: Growth, [key, ...below]: readonly string[], amount: num
   addGrowth(child, below, amount);
 }
 
-/** Returns the lowest object that explains nearly all of the growth. The children of a refused one can still grow. */
+/**
+ * Returns the key of the deepest object in the tree that accounts for nearly all of the growth. An object that is
+ * already refused is never returned, but its children are searched, because they can still grow.
+ */
 function findCause(node: Growth, refused: ReadonlyMap<string, string>, key?: string): string | undefined {
   const own = key !== undefined && !refused.has(key) ? key : undefined;
   for (const [childKey, child] of [...node.children].sort(([, a], [, b]) => b.amount - a.amount)) {

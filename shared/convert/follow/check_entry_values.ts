@@ -1,6 +1,8 @@
 /**
- * Converts a merged commit a second time, with the real values of the entry point, to find where a template has computed with
- * a reference. Nothing of that conversion is passed on, not even a name, because any part of it may come from a value.
+ * Checks the conversion of a merged commit. That conversion sees references in place of the entry point's hidden
+ * values, so a template that computes with one gets a wrong result. A second conversion with the real values finds such
+ * results. Nothing from the second one is passed on, not even a name, because any part of it may come from a hidden
+ * value.
  * @module
  */
 import {
@@ -23,9 +25,10 @@ import { type EntryCheck, listValuesSecrets, type Root } from "./following.ts";
 type Values = Record<string, string>;
 
 /**
- * Converts a commit so that no wrong value is deployed. If the references lead to other applications than the values, then the
- * values that the commit's files contain are no longer hidden, and the applications that still differ are held.
- * @param root with a `check`, it is converted only once, and without `values`
+ * Converts a commit, and ensures that no wrong value is deployed. If converting with references yields other
+ * applications than converting with the real values, it first stops hiding the values that the commit's files contain
+ * anyway. It then holds the applications that still differ.
+ * @param root if it already has a `check`, it is converted only once, and `values` is not used
  * @param values the data of the root's Secret
  * @throws ArtifactError, RenderError
  */
@@ -62,7 +65,10 @@ export async function convertChecked(
   return await convert(remaining.held.length < check.held.length ? { revealed, ...remaining } : check);
 }
 
-/** Flux's variables and the templates of an ApplicationSet are evaluated outside of builds. */
+/**
+ * Whether a template may have computed with a reference to a hidden value. Flux's variables and the templates of an
+ * ApplicationSet are evaluated outside of builds, so they always count.
+ */
 function mayHaveComputed({ following: { root: { settings }, report }, builds }: ConvertedRepository): boolean {
   return hasEntryValue(settings.objects) &&
     (settings.tool === "Flux" || report.all.keys().some((key) => key.startsWith("ApplicationSet ")) ||
@@ -92,20 +98,21 @@ function findWrong(
   const [own, right] = [hidden, real].map(({ objects }) => new Map(objects.map((one) => [getId(one), one])));
   const wrong = [...hidden.objects, ...real.objects.filter((one) => !own!.has(getId(one)))]
     .filter((one) => !isEquivalent(own!.get(getId(one)) ?? null, right!.get(getId(one)) ?? null, values));
-  // If only one side has a source, the Releases that name it differ too.
+  // Skip a source that only one conversion has, because the Releases that name it already differ.
   const sources = wrong.filter((one) => !isRelease(one) && own!.has(getId(one)) && right!.has(getId(one)));
   const names = new Set(sources.map(({ metadata }) => metadata.name));
   const readers = hidden.objects.filter((one) =>
     isRelease(one) && listSourceNames(one).some((name) => names.has(name))
   );
   const last = previous.objects.filter(isRelease).map(readOrigin);
-  // An outline gives both conversions the same wrong value.
+  // Children that are recalled from an earlier build's outline have the same wrong value in both conversions. The
+  // comparison cannot detect that, so those that were held before stay held.
   const unchecked = last.filter(({ error, blockers, parents }) =>
     (error ?? blockers?.[0]?.message)?.includes(report.lacksEntryValue) &&
     parents?.some((key) => following.isRecalled(key))
   );
   const known = new Set([...report.all.keys(), ...last.map(formatOrigin)]);
-  // The parent reports an application that is new and missing.
+  // A new application may exist only in the conversion with real values. Its closest known parent is held instead.
   const held = [...[...wrong.filter(isRelease), ...readers].map(readOrigin), ...unchecked]
     .flatMap((origin) => [formatOrigin(origin), ...origin.parents ?? []].find((key) => known.has(key)) ?? []);
   return { held: [...new Set(held)], heldSources: sources.map(getId) };

@@ -1,6 +1,7 @@
 /**
- * Hides what a parent's template computes from a hidden value of the entry point. The template sees only the reference, so
- * its result is wrong. The root's Secret has the right one, and `convert.computed` says which result that replaces.
+ * Handles the values that a parent's template computes from a hidden value of the entry point, such as its base64 form.
+ * The template sees only a reference, so its result is wrong. The root's Secret stores the correct result, and
+ * `convert.computed` records which wrong result to replace with a reference to it.
  * @module
  */
 import { type ConvertSettings, ENTRY_JSON_PREFIX, ENTRY_VALUE_FIELD } from "../../api/mod.ts";
@@ -10,13 +11,14 @@ import { sha256 } from "../../hub/mod.ts";
 
 export type ComputedField = NonNullable<ConvertSettings["computed"]>[number];
 
-/** Only here does the schema of a Release accept a reference in place of any type. */
+/** Matches the free-form fields of a Release. Only in these does the schema accept a reference in place of any type. */
 const FREE_FORM = /\.(values|withoutParameters)\./;
 
 /**
- * Returns the fields in which the `spec.render` of two conversions differ, with their real values.
- * @param origin the tool's object, as `KIND NAMESPACE/NAME`
- * @param isSame whether a part of `hidden` resolves to one of `real`
+ * Compares a `spec.render` that was converted with references (`hidden`) to one that was converted with the real values
+ * (`real`). Returns the fields that differ, each with its real value.
+ * @param origin the Argo CD or Flux object, as `KIND NAMESPACE/NAME`
+ * @param isSame whether a part of `hidden` equals a part of `real` once its references are resolved
  */
 export function findComputedFields(
   origin: string,
@@ -41,7 +43,7 @@ export function findComputedFields(
   return visit(hidden, real, "", "");
 }
 
-/** Puts references in place of the recorded results in a `spec.render`. */
+/** Returns a `spec.render` in which each wrong result that `computed` records is replaced with a reference. */
 export function replaceComputedFields(
   origin: string,
   render: JsonValue,
@@ -61,7 +63,10 @@ export function replaceComputedFields(
   return visit(render, origin);
 }
 
-/** @param field omits list indexes, which a commit can shift */
+/**
+ * Returns a short digest that identifies a value in a field.
+ * @param field the field's path without list indexes, because a commit can shift those
+ */
 function digestField(field: string, value: JsonValue): string {
   return sha256(canonicalJson([field, value])).slice(0, 12);
 }

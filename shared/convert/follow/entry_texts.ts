@@ -1,4 +1,8 @@
-/** Finds the texts that the objects of a root's spec pass on to manifests. @module */
+/**
+ * Finds and replaces the "texts" of the Argo CD or Flux objects in a root's spec. A text is a string, or a part of one,
+ * that such an object passes on to manifests, such as a Helm value or a Flux variable. Any text may be confidential.
+ * @module
+ */
 import { type ConvertSettings, ENTRY_VALUE, ENTRY_VALUE_FIELD, getEntryValueKey } from "../../api/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../base/json/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
@@ -11,7 +15,7 @@ import { getObjectKey } from "../objects.ts";
 /** The fields of either tool whose content is passed on to manifests. */
 const VALUE_FIELD =
   /^(values|valuesObject|parameters|env|substitute|patches|commonAnnotations|extVars|tlas|elements|info|annotations)$/;
-/** What a tool or a patch itself interprets within those fields. */
+/** Matches the paths within those fields that a tool or a patch interprets itself, and that must not be replaced. */
 const SYNTAX = new RegExp(
   [
     /\.(parameters|env|extVars|tlas|info)\.name$/,
@@ -19,12 +23,17 @@ const SYNTAX = new RegExp(
     /\.metadata\.annotations\.[^/]*\b(argoproj\.io|fluxcd\.io|convoy\.kumodo\.io|kubernetes\.io|helm\.sh)\//,
   ].map(({ source }) => source).join("|"),
 );
-/** Expressions stay in the spec, and each line is a value of its own. */
+/** Splits a string into texts at template expressions, which stay in the spec, and at line breaks. */
 const SEPARATOR = /(\$?\{\{.*?\}\}|\$\{[^}]*\}+|\$\$|\s*\n\s*|^\s+|\s+$)/;
-/** Argo CD expands `$NAME` in a parameter, and Helm interprets backslashes and `{a,b}`. */
+/**
+ * Like {@link SEPARATOR}, for a parameter. There, Argo CD expands `$NAME`, and Helm interprets backslashes and `{a,b}`.
+ */
 const PARAMETER_SEPARATOR = new RegExp(`(${SEPARATOR.source.slice(1, -1)}|${/\$\w+|\\.|^\{.*\}$/.source})`);
 const EXPRESSION = /\$?\{\{.*?\}\}|\$\{[^}]*\}+/g;
-/** The next token of YAML in which NUL characters stand for the expressions, outside and inside of brackets. */
+/**
+ * These match the next YAML token, outside and inside of brackets, in a template whose expressions have been replaced
+ * with NUL characters.
+ */
 const [BLOCK_TOKEN, FLOW_TOKEN] = ["", ",\\[\\]{}"].map((ends) =>
   new RegExp(
     [
@@ -38,7 +47,10 @@ const [BLOCK_TOKEN, FLOW_TOKEN] = ["", ",\\[\\]{}"].map((ends) =>
   )
 ) as [RegExp, RegExp];
 
-/** @param isNumber whether the tool reads the text as a number, which the result must then be too */
+/**
+ * Returns the replacement for a text. `place` identifies the field that contains it.
+ * @param isNumber whether the tool reads the text as a number. The replacement must then be a number too
+ */
 type Replace = (text: string, place: string, isNumber?: boolean) => string;
 
 type Objects = Pick<ConvertSettings, "tool" | "objects">;
@@ -49,13 +61,16 @@ export function listTexts(settings: ConvertSettings): Set<string> {
   return texts;
 }
 
-/** Digits occur by chance in digests and longer numbers, so they count only as a word of their own. */
+/**
+ * Whether `content` contains `text`. A text that consists of digits must be a word of its own, because digits occur by
+ * chance in digests and longer numbers.
+ */
 export function containsText(content: string, text: string): boolean {
   return content.includes(text) &&
     (!/^\d+$/.test(text) || new RegExp(`(?<![a-z\\d])${text}(?![a-z\\d])`, "i").test(content));
 }
 
-/** Returns those of the texts that a file contains. */
+/** Returns the `texts` that occur in at least one of the files. */
 export async function findTexts(files: SourceFiles, texts: readonly string[], clock: Clock): Promise<string[]> {
   const missing = new Set(texts);
   for (const file of files.listFiles("")) {
@@ -67,7 +82,7 @@ export async function findTexts(files: SourceFiles, texts: readonly string[], cl
   return texts.filter((text) => !missing.has(text));
 }
 
-/** Lists the texts outside of values, patches and reports. */
+/** Lists the strings of ordinary settings, such as names and URLs. It skips values, patches, status and messages. */
 export function listSettings(value: JsonValue): string[] {
   if (typeof value === "string") return [value];
   if (Array.isArray(value)) return value.flatMap(listSettings);
@@ -78,7 +93,10 @@ export function listSettings(value: JsonValue): string[] {
   );
 }
 
-/** Puts values back in place of their references. @param values some or all of the data of the root's Secret */
+/**
+ * Returns the root's objects with each reference replaced by its value. A reference without a value stays.
+ * @param values some or all of the data of the root's Secret
+ */
 export function restoreTexts(settings: Objects, values: Readonly<Record<string, string>>): JsonObject[] {
   return replaceTexts(settings, (text) => text.replace(ENTRY_VALUE, (one) => values[getEntryValueKey(one)] ?? one));
 }
@@ -94,7 +112,11 @@ export function replaceTexts({ tool, objects }: Objects, replace: Replace): Json
   });
 }
 
-/** @param path omits list indexes */
+/**
+ * Returns `value` with its texts replaced.
+ * @param path the path of `value`, without list indexes
+ * @param isValue whether `value` is inside a field whose content is passed on to manifests
+ */
 function visit(value: JsonValue, path: string, isValue: boolean, replace: Replace): JsonValue {
   if (Array.isArray(value)) return value.map((item) => visit(item, path, isValue, replace));
   if (isObject(value)) {
@@ -112,11 +134,11 @@ function visit(value: JsonValue, path: string, isValue: boolean, replace: Replac
   const isVariable = /^\.(data|spec\.postBuild\.substitute)\.[^.]+$/.test(path);
   if (/\.(helm\.values|patches\.patch)$/.test(path)) return visitYaml(value, path, replace);
   if (isVariable && /^[[{"']/.test(value) && tryParseDocuments(value)) {
-    // Flux removes line breaks from a variable, which JSON does not need.
+    // Format the value as JSON, which needs no line breaks, because Flux removes those from a variable.
     return visitYaml(value, path, replace, stringifyJson);
   }
   const isParameter = /\.(helm\.parameters|plugin\.env|extVars|tlas)\.value$/.test(path);
-  // In a parameter, Helm reads no other numbers than these.
+  // In a parameter, Helm reads only such integers as numbers. Other values, such as `1.5` or `007`, are strings.
   const isText = /\.helm\.parameters\./.test(path) && /\d/.test(value) && !/^([1-9]\d*|[-+]\d+)$/.test(value);
   if ((isVariable || isParameter) && !isText && isTyped(value)) return replaceTyped(value, path, replace);
   return replaceParts(value, isParameter ? PARAMETER_SEPARATOR : SEPARATOR, (text) => replace(text, path));
@@ -134,13 +156,16 @@ function visitYaml(
   const replaced = documents.map((one) =>
     visit(one, isObject(one) || Array.isArray(one) ? path : `${path}.-`, true, replace)
   );
-  // Formatting drops the comments, which may have earlier values.
+  // Reformat YAML with comments even if nothing was replaced. That drops the comments, which may have old secrets.
   return equalJson(replaced, documents) && !text.includes("#")
     ? text
     : replaced.map((one) => format(one)).join("---\n");
 }
 
-/** A template is not YAML yet, so only its scalars and comments are replaced, and its structure stays as it is. */
+/**
+ * Replaces the texts in a YAML template. A template cannot be parsed as YAML, so this replaces its scalars and comments
+ * token by token, and leaves its structure as it is.
+ */
 function visitTemplate(text: string, path: string, replace: Replace): string {
   const masked = text.replace(EXPRESSION, ({ length }) => "\0".repeat(length));
   let [result, key, depth] = ["", "", 0];
@@ -180,7 +205,9 @@ function isTyped(text: string): boolean {
   return /^[-+.\w]+$/.test(text) && typeof tryParseDocuments(text)?.[0] !== "string";
 }
 
-/** Booleans and short numbers, such as a count of replicas, are no passwords. */
+/**
+ * Replaces a number if it is long enough to be a password. Booleans and short numbers, such as replica counts, stay.
+ */
 function replaceTyped(text: string, path: string, replace: Replace): string {
   return /\d/.test(text) && text.replace(/\W/g, "").length >= MIN_SECRET_LENGTH ? replace(text, path, true) : text;
 }

@@ -8,7 +8,10 @@ const TRACE = new RegExp(
   "i",
 );
 
-/** Whether a reference is in a field that does not resolve it, or a template has changed it beyond recognition. */
+/**
+ * Whether `value` has a reference to a hidden value that the Release cannot resolve. That is the case if the reference
+ * is in a field that does not support references, or if a template has altered it, for example by encoding it.
+ */
 export function hasUnusableEntryValue(value: JsonValue, isResolved = false): boolean {
   if (typeof value !== "object") return TRACE.test(isResolved ? `${value}`.replace(ENTRY_VALUE, "") : `${value}`);
   if (Array.isArray(value)) return value.some((item) => hasUnusableEntryValue(item, isResolved));
@@ -16,7 +19,7 @@ export function hasUnusableEntryValue(value: JsonValue, isResolved = false): boo
     Object.entries(value).some(([key, item]) => hasUnusableEntryValue(item, isResolved || ENTRY_VALUE_FIELD.test(key)));
 }
 
-/** Makes the spec of a Release read the Secrets, if its settings have a reference. */
+/** Adds the named Secrets to `render.substitute.variablesFrom`, if `render` has a reference to a hidden value. */
 export function addEntryValuesSecrets(spec: JsonObject, names: readonly string[]): void {
   const render = getObject(spec, "render");
   if (stringifyJson(render).search(ENTRY_VALUE) < 0) return;
@@ -24,7 +27,7 @@ export function addEntryValuesSecrets(spec: JsonObject, names: readonly string[]
     !names.includes(String(from["name"]))
   );
   render["substitute"] = {
-    // With this strategy, nothing else is substituted.
+    // If the Release had no substitution, `WithVariables` ensures that only the references are substituted.
     ...render["substitute"] as JsonObject ?? { strategy: "WithVariables" },
     variablesFrom: [...others, ...names.map((name) => ({ kind: "Secret", name }))],
   };

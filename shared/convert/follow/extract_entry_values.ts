@@ -1,4 +1,8 @@
-/** Moves the values that only the cluster has out of a root's spec, which every reader of Releases sees. @module */
+/**
+ * Moves the values of an entry point that are not in Git from a root's spec to a Secret, and leaves references in their
+ * place. They may be confidential, and everyone who can read Releases sees the spec.
+ * @module
+ */
 import {
   type ConvertSettings,
   ENTRY_JSON_PREFIX,
@@ -20,7 +24,7 @@ import { findComputedFields } from "./computed_values.ts";
 import { containsText, listSettings, listTexts, replaceTexts } from "./entry_texts.ts";
 
 export interface Repository {
-  /** Returns those of the texts that a file contains. */
+  /** Returns the `texts` that occur in at least one file of the repository. */
   findTexts(texts: readonly string[]): Promise<string[]>;
   /** Returns the Releases and sources of a root with these settings. */
   convert(settings: ConvertSettings): Promise<OutputObject[]>;
@@ -30,21 +34,24 @@ export interface EntryValues {
   settings: ConvertSettings;
   /** The data of the Secret. */
   values: Record<string, string>;
-  /** The fields with a value that the repository lacks, but without which the applications would be different. */
+  /**
+   * The fields whose value is not in the repository, but stays readable because hiding it would change applications.
+   */
   readable: string[];
-  /** Such fields whose value is hidden all the same. */
+  /** The fields whose value is not in the repository, and is hidden although that changes applications. */
   lacking?: string[];
 }
 
 type Split = Pick<EntryValues, "settings" | "values">;
 
 /**
- * A text stays in the settings if the repository has it, or if it is a part of a name, a namespace, an address or another
- * setting of an application.
+ * Replaces the possibly confidential values in the settings ("texts", see entry_texts.ts) with references, and returns
+ * the new settings and the data for the root's Secret. A text is not hidden if the repository contains it, or if it is
+ * a part of a name, a namespace, an address or another setting of an application.
  * @param live the tool's objects on the cluster
  * @param open returns undefined if the repository cannot be read from here, which then counts as having no text
- * @param mustMatch whether a text also stays if hiding it changes an application. A number always does
- * @param salt makes each reference depend on its text
+ * @param mustMatch whether a text stays readable if hiding it would change an application. Such a number always stays
+ * @param salt makes each reference depend on its text, instead of on its place
  */
 export async function extractEntryValues(
   settings: ConvertSettings,
@@ -95,7 +102,10 @@ export async function extractEntryValues(
   };
 }
 
-/** Returns the settings that the record stands for. A text that has changed since then stays as it is. */
+/**
+ * Returns the settings with the references that an earlier extraction has recorded in place of their values. A value
+ * that has changed since then is not replaced.
+ */
 export function applyEntryReferences(
   settings: ConvertSettings,
   { salt, keys, computed }: EntryReferences,
@@ -109,7 +119,7 @@ function hideTexts(settings: ConvertSettings, isHidden: (text: string, key: stri
   const counts = new Map<string, number>();
   const objects = replaceTexts(settings, (text, place, isNumber) => {
     counts.set(place, (counts.get(place) ?? 0) + 1);
-    // Without a salt, a digest of the text would confirm a guess.
+    // Without a salt, derive the ID from the place, because an unsalted digest of the text would confirm a guess.
     const id = sha256(salt ? `${salt} ${text}` : `${place} ${counts.get(place)}`).slice(0, 12);
     const reference = isNumber ? createNumberReference(id, text) : ENTRY_VALUE_PREFIX + id;
     const key = getEntryValueKey(reference);
@@ -126,7 +136,10 @@ function createNumberReference(id: string, text: string): string {
   return ENTRY_NUMBER_PREFIX + (Math.abs(Number(text)) < 1e6 ? "0" : "1") + digits;
 }
 
-/** Adds the results that templates compute from the hidden values. Returns undefined if the applications still differ. */
+/**
+ * Makes the settings with references convert to the `expected` objects, by recording the results that templates compute
+ * from the hidden values. Returns undefined if the applications still differ.
+ */
 async function matchConversion(
   { settings, values }: Split,
   expected: readonly OutputObject[],
@@ -153,7 +166,10 @@ export function isEquivalent(a: unknown, b: unknown, values: Readonly<Record<str
   return equalJson(a, b) || equalJson(resolve(a), resolve(b));
 }
 
-/** Omits what a reference changes in any case: the format of patches, the use of the Secret, and the text of reports. */
+/**
+ * Prepares a part of a conversion for comparison. It removes the differences that references always cause: the format
+ * of patches, the use of the root's Secret, and the wording of messages.
+ */
 function normalize(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return value.map(normalize);
   if (!isObject(value)) return value;

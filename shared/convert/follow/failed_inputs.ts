@@ -1,4 +1,8 @@
-/** Finds the files of an object that cannot be converted, so that a commit that edits one changes its Release. @module */
+/**
+ * Computes a digest of the files that an Argo CD or Flux object reads, if the object cannot be converted. With that
+ * digest, a commit that edits one of the files still changes the object's Release.
+ * @module
+ */
 import { posix } from "node:path";
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../base/json/mod.ts";
@@ -40,7 +44,7 @@ export async function digestFailedInputs(following: Following, from: InputObject
       : listArgoPaths(following, spec);
     const top = built.includes("") ? await listTopInputs(checkout, object, from) : [];
     const folders = [...built.filter(Boolean), ...top.filter((path) => !checkout.file(path))];
-    // The last build is more exact than the whole folder, which can also have the files of other applications.
+    // Prefer the files of the last build to the whole folder, which can also have the files of other applications.
     const found = [...outline?.paths ?? folders, ...valuesFiles].flatMap((path) => checkout.listFiles(path));
     for (const path of top) found.push(...[checkout.file(path) ?? []].flat());
     for (const folder of folders) for (const file of await checkout.listInputs(folder)) found.push(file);
@@ -55,14 +59,17 @@ export async function digestFailedInputs(following: Following, from: InputObject
 }
 
 async function readDeployers(file: ManifestFile): Promise<JsonObject[]> {
-  // A link can lead out of the repository.
+  // Reading fails for a symbolic link that leaves the repository. Such a file counts as empty.
   const data = MANIFEST.test(file.path) ? await unlessRejected(ArtifactError, file.read()) : undefined;
   const text = (data && tryDecodeText(data)) ?? "";
   const documents = DEPLOYING_KIND.test(text) ? tryParseDocuments(text) ?? [] : [];
   return documents.filter(isObject).filter(({ apiVersion }) => TOOL_API.test(String(apiVersion)));
 }
 
-/** Whether the object has its own outcome. A build may set the namespace that its file omits. */
+/**
+ * Whether the conversion has reached the object, and so has a result for it. An object without a namespace is matched
+ * by kind and name, because a build may set the namespace.
+ */
 function isReached({ report }: Following, object: JsonObject): boolean {
   const { namespace, name } = getNamespacedName(object);
   if (namespace) return report.all.has(getObjectKey(object));
@@ -84,7 +91,10 @@ function listArgoPaths(following: Following, spec: JsonValue): Paths {
   return { folders: listTexts(own.map(({ path }) => path)).map(cleanPath), valuesFiles: toInnerPaths(valuesFiles) };
 }
 
-/** @param isEntry whether it is an entry point, which is known to read this repository */
+/**
+ * Returns the folders and values files that a Kustomization or a HelmRelease reads.
+ * @param isEntry whether the object is an entry point, which is known to read this repository
+ */
 function listFluxPaths(spec: JsonValue, isEntry: boolean): Paths {
   const chart = getField(spec, "chart", "spec");
   if (getField(chart, "sourceRef", "kind") === "GitRepository") {
@@ -97,7 +107,7 @@ function listFluxPaths(spec: JsonValue, isEntry: boolean): Paths {
   return { folders: isEntry ? folders.map(cleanPath) : toInnerPaths(folders), valuesFiles: [] };
 }
 
-/** Omits the root, which may be that of any repository. */
+/** Normalizes the paths and omits the top folder, because that path may refer to any repository. */
 function toInnerPaths(paths: readonly string[]): string[] {
   return paths.map(cleanPath).filter(Boolean);
 }

@@ -26,8 +26,8 @@ import { Takeovers } from "./takeover.ts";
 const MAX_VARIABLE_LENGTH = 512;
 const ENTRY = `Kustomization ${FLUX_NAMESPACE}/${FLUX_NAMESPACE}`;
 /**
- * The dropped settings that are known to be harmless. They decide how often a failure is retried, what is cleaned up after
- * it, or how a first install goes. Every other one is a difference.
+ * The Flux settings that Convoy drops without harm. They decide how often a failure is retried, what is cleaned up
+ * after it, or how a first install goes. Every other dropped setting is reported as a difference from Flux.
  */
 const HARMLESS_SETTINGS: ReadonlySet<string> = new Set([
   "cleanupOnFail",

@@ -53,8 +53,10 @@ export function restrictTakeovers(following: Following, cluster: FluxCluster): v
 }
 
 /**
- * Flux evaluates a `readyExpr` on the stopped object of a switched application, which no commit updates. A commit that adds
- * such an expression fails. An older one is only a difference, so that an interrupted switch of both objects can continue.
+ * Reports the Flux objects that have a `readyExpr` on a dependency that is switched to Convoy. Flux evaluates it on the
+ * stopped object, which no commit updates, so Flux can wait forever. If a commit adds such an expression, its object
+ * fails to convert. An older one is only reported as a difference, so that an interrupted switch of both objects can
+ * continue.
  */
 function reportStalledDependents(
   { report, root }: Following,

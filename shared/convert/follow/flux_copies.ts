@@ -1,4 +1,8 @@
-/** Reports what depends on an object that a ResourceSet generates. The root has only a copy from its bootstrap. @module */
+/**
+ * Reports the applications that depend on an object that a ResourceSet generates. The root has only the copy of that
+ * object that `convoy bootstrap` has made, so it misses later changes.
+ * @module
+ */
 import { isSwitchWanted } from "../../api/mod.ts";
 import { objectItems } from "../../base/json_fields/mod.ts";
 import { deploys, type FluxCluster, type FluxNode } from "../flux/objects.ts";
@@ -16,7 +20,8 @@ export function reportCopies({ report, root: { settings } }: Following, cluster:
   for (const node of [...cluster.nodes.values()].filter(deploys)) {
     const outcome = report.all.get(node.key);
     if (!outcome) continue;
-    // A parent keeps running until the finish. A registry of charts and the root's branch select no version.
+    // The objects for which an outdated copy would stop updates. Flux keeps running a parent until the migration is
+    // finished, and neither a HelmRepository nor the followed branch selects a version, so those are left out.
     const frozen = [
       ...node.content?.hasFluxObjects ? [] : [node],
       ...listSources(node).filter((source) => source.kind !== "HelmRepository" && !cluster.findFollowed!(source)),
@@ -29,7 +34,7 @@ export function reportCopies({ report, root: { settings } }: Following, cluster:
         frozen.includes(used) ? MOVE : "run convoy bootstrap again after a commit changes it"
       }`;
       outcome.differences.push(message);
-      // A blocker would hold the commits of an application that is switched already.
+      // Add no blocker to an application that is already switched, because that would stop its commits from deploying.
       if (frozen.includes(used) && !isSwitchWanted(settings, node.key)) {
         outcome.blockers = [...outcome.blockers ?? [], { reason: "Unsupported", message }];
       }

@@ -1,4 +1,4 @@
-/** Keeps a better conversion from changing what a switched application has deployed. @module */
+/** Prevents improvements to Convoy's converter from changing what a switched application has deployed. @module */
 import type { ReleaseSpec } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
@@ -8,8 +8,9 @@ import type { Following } from "./following.ts";
 import type { Takeovers } from "./takeover.ts";
 
 /**
- * A Release that deploys keeps the form in which its last spec has a setting, until a commit changes that setting. Any other
- * form would start a rollout, which restarts Pods for an image, and runs a Job again that its TTL has removed.
+ * Restores the form that certain settings had in the last spec of each switched Release, unless a commit has changed
+ * the setting. A new form of the same setting would start a rollout. That would restart Pods if an image is written
+ * differently, and would rerun a Job that its TTL has removed.
  */
 export function keepDeployedSettings({ root, report }: Following, takeovers: Takeovers): void {
   const previous = new Map(root.previous.objects.filter(isRelease).map((one) => [one.metadata.name, one]));
@@ -22,7 +23,7 @@ export function keepDeployedSettings({ root, report }: Following, takeovers: Tak
     if (applying?.force && last.commonAnnotations?.[FLUX_FORCE] === "enabled") {
       render.commonAnnotations = { ...render.commonAnnotations, [FLUX_FORCE]: "enabled" };
     }
-    // The hub may have no copy of the controller's key, and the Release has not needed one.
+    // Do not add kustomize-controller's default key. The hub may have no copy of it, and the Release has not needed it.
     const hasOwnKey = getField(from.object, "spec", "decryption", "secretRef") !== undefined;
     if (render.decryption?.secretRef && !hasOwnKey && last.decryption && !last.decryption.secretRef) {
       render.decryption = {};

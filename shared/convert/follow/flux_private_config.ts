@@ -1,4 +1,8 @@
-/** Keeps the data of the ConfigMaps that Flux reads, and that Git lacks, from plans and from the role `view`. @module */
+/**
+ * Hides the data of private ConfigMaps from plans and from the role `view`. A ConfigMap is private if Flux reads it,
+ * but it is not in Git.
+ * @module
+ */
 import { listValueReferences, type ReleaseSpec } from "../../api/mod.ts";
 import { getField, getItems, getString } from "../../base/json_fields/mod.ts";
 import type { FluxCluster } from "../flux/objects.ts";
@@ -20,8 +24,9 @@ export function hidePrivateConfigMaps(following: Following, outcome: Outcome, cl
 }
 
 /**
- * A HelmRelease with `kubeConfig` reads copies in the hub, where `view` reads every ConfigMap. The copy of a private one is
- * therefore a Secret. A Release keeps the kind that it reads already, because the hub has no copy of the other kind.
+ * Makes the Release of a HelmRelease with `kubeConfig` read its private ConfigMaps as Secrets. Such a Release reads
+ * copies in the hub, where the role `view` can read every ConfigMap. An existing Release keeps the kind that it already
+ * reads, because the hub has no copy of the other kind.
  * @returns the private copies that stay ConfigMaps
  */
 function hideHubCopies(

@@ -36,7 +36,9 @@ export interface Root {
   check?: EntryCheck | undefined;
   /** The Secrets with the values of the entry point. The default is `NAME-entry-values`. */
   secrets?: readonly string[];
-  /** Whether its Releases are only rendered. They must not be deployed, because they have placeholders and no identity. */
+  /**
+   * Whether the root's Releases are only for rendering. They have placeholders and no identity, so never deploy them.
+   */
   isOffline?: boolean;
 }
 
@@ -44,9 +46,14 @@ export function listValuesSecrets({ name, secrets }: Root): readonly string[] {
   return secrets?.length ? secrets : [getEntryValuesSecret(name)];
 }
 
-/** How a conversion with references must be corrected to deploy nothing wrong. It has no secret. */
+/**
+ * The corrections that keep a conversion from deploying wrong values, when it has references in place of the entry
+ * point's hidden values. They contain no secrets.
+ */
 export interface EntryCheck {
-  /** The entries of the root's Secret that take the place of their references. */
+  /**
+   * The entries of the root's Secret that are no longer hidden. The conversion uses them instead of their references.
+   */
   revealed: Record<string, string>;
   /** The objects that keep their last Releases, as `KIND NAMESPACE/NAME`. */
   held: readonly string[];
@@ -135,7 +142,7 @@ export class Following extends Collector {
     return (this.#earlierOutlines ??= this.#decodeOutlines()).get(getObjectKey(object));
   }
 
-  /** Whether the children of an object come from the outline of an earlier build. */
+  /** Whether the object's children come from the {@link Outline} of an earlier build, instead of from this commit. */
   isRecalled(key: string): boolean {
     return this.#outlines.has(key) && this.#outlines.get(key) === this.#earlierOutlines?.get(key);
   }

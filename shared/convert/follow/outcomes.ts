@@ -61,7 +61,10 @@ export class Outcomes implements Findings {
     this.all.set(getObjectKey(from.object), { from, outputs: [], differences: [], error });
   }
 
-  /** Keeps an object that was converted with a wrong value from being deployed. */
+  /**
+   * Prevents the deployment of an object that was converted with a wrong value. It adds a blocker if the object has a
+   * Release or a ReleaseSet, and otherwise records a failure.
+   */
   hold(from: InputObject): void {
     const message = this.lacksEntryValue;
     const outcome = this.all.get(getObjectKey(from.object));

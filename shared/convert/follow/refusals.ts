@@ -1,4 +1,8 @@
-/** The objects that fail because of what their conversion has led to. The conversion is repeated without them. @module */
+/**
+ * Tracks the objects that are refused because their conversion produces too much, for example through endless
+ * recursion. The conversion is then repeated without them.
+ * @module
+ */
 import { stringifyJson } from "../../base/json/mod.ts";
 import { getField, getItems, getObject } from "../../base/json_fields/mod.ts";
 import { ConversionError } from "../fields.ts";
@@ -17,7 +21,10 @@ export class Refusals {
     if (error) throw new ConversionError(error);
   }
 
-  /** Also ends a recursion, before it has multiplied the objects. @throws ConversionError */
+  /**
+   * Like {@link check}, but also refuses a folder that applies itself recursively, before its objects multiply.
+   * @throws ConversionError
+   */
   checkBuild(from: InputObject): void {
     this.check(from);
     const max = MAX_LEVELS[String(from.object.kind)] ?? Infinity;
@@ -26,7 +33,7 @@ export class Refusals {
     for (let at: InputObject | undefined = from; at; at = at.parent) if (identifyFolder(at) === folder) levels.push(at);
     if (levels.length <= max) return;
     const error = `its folder applies itself under new names, more than ${max} levels deep: correct its path`;
-    // The first level only leads to the folder.
+    // Refuse the second level from the top. The first only points to the folder, and is not part of the recursion.
     this.errors.set(getObjectKey(levels.at(-2)!.object), error);
     throw new ConversionError(error);
   }

@@ -29,7 +29,10 @@ export class Takeovers {
     this.#last = previous && new Map(previous.map((origin) => [formatOrigin(origin), origin]));
   }
 
-  /** Returns the switched objects that the last Render lacks. Argo CD may have deleted them meanwhile, which Flux never does. */
+  /**
+   * Returns the `keys` of the switched objects that reappear after they were missing from the root's last Render. Argo
+   * CD may have deleted them meanwhile. Flux never does, so for Flux the list is empty.
+   */
   listReturning(keys: Iterable<string>): string[] {
     const { settings } = this;
     if (settings.tool !== "ArgoCD" || settings.finished) return [];
@@ -40,7 +43,8 @@ export class Takeovers {
   decide(key: string): Takeover {
     const { settings } = this;
     const time = settings.finished ? undefined : findSwitchTime(settings, key);
-    // Argo CD creates an active Application in place of one that it has pruned, so only a stop that was seen still counts.
+    // If Argo CD has pruned a stopped Application, it recreates it as an active one. The switch of a reappearing
+    // Application therefore counts only if the cluster shows that it is still stopped.
     const isLost = this.listReturning([key]).length > 0 && !this.stopped.has(key);
     const hasLapsed = isLost || this.#last?.get(key)?.lapsedSwitch === time;
     const lapsedSwitch = hasLapsed ? time : undefined;

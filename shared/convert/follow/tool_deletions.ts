@@ -1,6 +1,6 @@
 /**
- * Simulates what Argo CD or Flux deletes when its repository changes, for plans of the applications that it deploys.
- * `decideConvertedChildren` decides about switched ones, which Convoy never deletes for a move.
+ * Simulates what Argo CD or Flux deletes when its repository changes. Plans use this for the applications that the tool
+ * still deploys. For those that are switched to Convoy, `decideConvertedChildren` decides, and a move deletes nothing.
  * @module
  */
 import type { ToolNode } from "../objects.ts";
@@ -9,15 +9,17 @@ import type { ToolNode } from "../objects.ts";
 export type ToolTree = ReadonlyMap<string, ToolNode>;
 
 export interface ToolDeletion {
-  /** Why the tool can delete the object that defines the application. It is unset if that only leaves Git. */
+  /**
+   * Why the tool can delete the object that defines the application. Unset if the object leaves Git but is not deleted.
+   */
   cause: string | undefined;
   /** Whether the tool then deletes what the application has deployed. */
   uninstalls: boolean;
 }
 
 /**
- * Returns an entry for each application that the tool can delete, or that leaves Git.
- * A new parent does not save an object, because the old one may prune it first.
+ * Returns an entry for each application that the tool can delete, or that leaves Git. This includes an application that
+ * moves to another parent, because the old parent may prune it first.
  */
 export function simulateDeletions(before: ToolTree, after: ToolTree): Map<string, ToolDeletion> {
   const findCause = (key: string): string | undefined => {

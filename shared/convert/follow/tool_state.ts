@@ -7,8 +7,11 @@ import { STOPPED_DESTINATION } from "../argocd/destination.ts";
 import { SKIP_RECONCILE } from "../argocd/stop_fields.ts";
 
 /**
- * `Stopped` is the work of a switch, and `Suspended` that of a user. An Application with manual sync is `Active`.
- * A `Detached` object of Flux runs again, but still keeps its parent from updating its spec, as in the middle of a return.
+ * Whether Argo CD or Flux can deploy through one of its objects:
+ * - `Active`: it can. This includes an Application with manual sync.
+ * - `Suspended`: a user has turned the object off.
+ * - `Stopped`: `convoy switch` has turned it off.
+ * - `Detached`: a Flux object runs again, but still keeps its parent from updating its spec, as during a switch back.
  */
 export type ToolState = "Active" | "Suspended" | "Stopped" | "Detached";
 
@@ -16,7 +19,7 @@ export function readToolState(live: KubeObject): ToolState {
   const { annotations = {}, labels = {} } = live.metadata;
   const hasRecord = SWITCH_RECORD in annotations;
   if (live.kind === "ApplicationSet") return hasRecord ? "Stopped" : "Active";
-  // A parent's sync can write this part of a stop again after the record is gone.
+  // The destination alone means `Stopped`, because a parent's sync can write it again after the annotation is removed.
   if (Object.values(getObject(live, "spec", "destination")).includes(STOPPED_DESTINATION)) return "Stopped";
   const isOff = live.kind === "Application"
     ? /^(1|t|true)$/i.test(annotations[SKIP_RECONCILE] ?? "") || (hasRecord && !canSync(live))
@@ -27,17 +30,17 @@ export function readToolState(live: KubeObject): ToolState {
   return isDetached ? "Detached" : "Active";
 }
 
-/** Returns the time in milliseconds until which a command is working on the object, or 0. */
+/** Returns the time until which `convoy switch` is working on the object, in milliseconds since the epoch, or 0. */
 export function readSwitchDeadline(live: KubeObject): number {
   return Date.parse(getString(parseRecord(live), "until")) || 0;
 }
 
-/** Returns the Releases that a switch has stopped the object for, as `NAMESPACE/NAME`. */
+/** Returns the Releases that took over when `convoy switch` stopped the object, as `NAMESPACE/NAME`. */
 export function listRecordedReleases(live: KubeObject): string[] {
   return asStrings(getField(parseRecord(live), "releases"));
 }
 
-/** A damaged record counts as empty. The command reports it. */
+/** Parses the annotation of `convoy switch`. If it is damaged, it counts as empty here, and that command reports it. */
 function parseRecord({ metadata }: KubeObject): JsonObject | undefined {
   return parseJsonObject(metadata.annotations?.[SWITCH_RECORD] ?? "{}");
 }

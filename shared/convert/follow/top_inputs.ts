@@ -1,4 +1,8 @@
-/** Finds what a failed build of a repository's top folder can read, so that it does not concern every commit. @module */
+/**
+ * Finds the files that a failed build of a repository's top folder can read. Otherwise every commit to the repository
+ * would count as a change of that application.
+ * @module
+ */
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { getField, objectItems } from "../../base/json_fields/mod.ts";
@@ -15,7 +19,10 @@ import type { InputObject } from "../objects.ts";
 
 const CHART_FOLDERS = ["templates", "charts", "crds", "files"];
 
-/** Returns the files and folders that stand for the top folder. It stays if a plugin or Jsonnet can read anything. */
+/**
+ * Returns the files and folders that a build of the top folder can read. If a plugin or Jsonnet can read anything, it
+ * returns the top folder itself, as `""`.
+ */
 export async function listTopInputs(checkout: Checkout, object: JsonObject, from: InputObject): Promise<string[]> {
   const kustomization = findKustomization(checkout, "");
   const data = kustomization && await unlessRejected(ArtifactError, kustomization.read());
@@ -39,7 +46,7 @@ async function listSourceRules(node: FluxNode, checkout: Checkout): Promise<stri
   return await listIgnoreRules(source?.spec ?? new Fields({}), checkout);
 }
 
-/** Takes every text of a kustomization for a path. A generator's file can have the form `KEY=PATH`. */
+/** Lists every string in a kustomization as a possible path. A generator's file can have the form `KEY=PATH`. */
 function listPaths(value: unknown): string[] {
   if (typeof value === "string") return [resolvePath("", value.replace(/^[^=]*=/, "")) || []].flat();
   return typeof value === "object" && value !== null ? Object.values(value).flatMap(listPaths) : [];

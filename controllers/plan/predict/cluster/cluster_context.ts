@@ -11,7 +11,10 @@ import type { BaseRender, MergedRender } from "../render_change.ts";
 export interface ClusterContext extends PlanContext, Uses<"release" | "target" | "inventory"> {
   findings: Findings;
   peers: PlannedPeers;
-  /** Set if the other tool can uninstall the application, because it or a parent gets another parent. It names that move. */
+  /**
+   * Describes a move of the application, or of one of its ancestors, to another parent. It is set only if Argo CD or
+   * Flux can uninstall the application because of that move.
+   */
   parentChange?: string | undefined;
 }
 

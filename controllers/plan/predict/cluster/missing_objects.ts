@@ -58,7 +58,7 @@ export function listProvided(release: Release, objects: readonly Unstructured[])
   return ids;
 }
 
-/** Returns a Release that this one waits for, even indirectly, and whose newest version has no render. */
+/** Returns a direct or indirect dependency of the Release whose newest revision cannot be fetched or rendered. */
 export function findUnrenderedDependency({ release, fleet }: ClusterContext): Release | undefined {
   const listKeys = (one?: Release): string[] =>
     one?.spec.dependsOn?.map(({ name }) => `${release.metadata.namespace}/${name}`) ?? [];

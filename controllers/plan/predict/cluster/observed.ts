@@ -31,7 +31,10 @@ type RemovalCause = "prune" | "uninstall";
 
 const TOOL = "the tool that deploys it";
 
-/** The keys of the keep markers that the controller of each kind respects. */
+/**
+ * Matches the keys of the keep markers that Argo CD or Flux respects, by the kind that deploys the object. A keep
+ * marker is an annotation or label that prevents deletion, such as `helm.sh/resource-policy`.
+ */
 const OWN_MARKERS: Record<string, Record<RemovalCause, RegExp>> = {
   Kustomization: { prune: /^kustomize\./, uninstall: /^kustomize\./ },
   HelmRelease: { prune: /^helm\./, uninstall: /^helm\./ },
@@ -62,7 +65,7 @@ export async function previewObservedRemovals(
       const reason = (isKept ? undefined : explainSetting(release, cause)) ??
         findKeepReason(withOwnMarkers(live, cause, release), cause, release);
       if (reason) return isKept ? {} : { effect: "Keep", reason };
-      // Neither tool waits for the new owner of an object.
+      // Argo CD and Flux delete an object that moves without waiting for its new owner to take it over.
       const successor = peers.findRenderer(key);
       const move = isKept ? parentChange : successor && `it moves to Release ${keyOf(successor)}`;
       const notes = [
@@ -75,7 +78,10 @@ export async function previewObservedRemovals(
   return previews.flat();
 }
 
-/** Removes the keep markers that mean nothing to the tool. An unknown tool may respect any of them. */
+/**
+ * Returns the object without the annotations and labels of other tools, so that only the keep markers of the tool that
+ * deploys it count. If that tool is unknown, it may respect any marker, so the object is returned unchanged.
+ */
 function withOwnMarkers(object: Unstructured, cause: RemovalCause, { spec }: Release): Unstructured {
   const own = OWN_MARKERS[spec.convertedFrom?.kind ?? ""]?.[cause];
   if (!own) return object;
@@ -143,7 +149,10 @@ export function isDryRunDenied({ release, target }: ClusterContext, { cause }: O
   return !user || !cause.message.includes(user);
 }
 
-/** On a read-only Cluster, the user has chosen that no plan has dry runs. */
+/**
+ * Returns the limitation for a Release whose dry runs were denied. On a read-only Cluster it is only a caveat, because
+ * the user has chosen to do without dry runs.
+ */
 export function describeDeniedDryRuns({ release, clusters }: ClusterContext): Gap {
   if (isReadOnly(clusters.get(clusterKey(release)))) {
     return { cause: "Limitation", isCaveat: true, message: "Changes on read-only Clusters had no dry run" };

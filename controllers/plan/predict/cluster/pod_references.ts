@@ -50,7 +50,10 @@ export async function checkPodReferences(
   return results.flat();
 }
 
-/** Searches the custom resources that any affected Release has in the namespace of the reference. */
+/**
+ * Returns a custom resource whose operator may create the referenced Secret or ConfigMap. It searches the objects that
+ * the affected Releases have in the namespace of the reference.
+ */
 function findNearCreator({ peers, shown }: ReportContext, { namespace, name }: Reference): Unstructured | undefined {
   const near = peers.listWith(shown).flatMap(({ release, objects = [] }) =>
     objects.filter((object) => resolveObjectNamespace(object, release, { namespaced: true }) === namespace)

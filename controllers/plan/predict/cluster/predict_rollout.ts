@@ -172,8 +172,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
 }
 
 /**
- * Predicts what follows from the manifests alone, for a cluster that cannot be asked. What Convoy itself deletes or
- * restarts there depends on the live objects.
+ * Predicts a rollout from the manifests alone, for a cluster that the plan cannot reach. It does not predict what
+ * Convoy itself deletes or restarts on that cluster, because that depends on the live objects.
  */
 export async function predictFromManifests(ctx: ClusterContext, rollout: Rollout): Promise<void> {
   const { release, findings } = ctx;
@@ -197,7 +197,10 @@ export async function predictFromManifests(ctx: ClusterContext, rollout: Rollout
   await reportDuplicates(ctx, observed, merged.shown);
 }
 
-/** Names the added objects that another application of the plan has too. Applications often share a Namespace. */
+/**
+ * Adds a note for each added object that another application of the plan also deploys. Namespaces are skipped, because
+ * applications often share them.
+ */
 async function reportDuplicates(ctx: ClusterContext, before: Objects, after: Objects): Promise<void> {
   const { release, findings, peers } = ctx;
   const findBefore = createManifestFinder(before, release);
@@ -324,7 +327,7 @@ function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): 
   const { deployed } = rollout;
   const finders = listHiddenRenders(ctx, rollout).map((objects) => ({
     find: createCounterpartFinder(objects),
-    // The base is compared with its placeholders, which also show a secret that consists of plain words.
+    // Only the deployed Render is masked. The base has placeholders, which mark even a secret made of plain words.
     findMasked: objects === deployed?.objects && objects !== rollout.base?.real
       ? createMaskedFinder(ctx.release, deployed)
       : undefined,
@@ -393,7 +396,7 @@ async function listHooks(
     : [];
 }
 
-/** Returns the hooks that a takeover runs, and reports the others. */
+/** Returns the hooks that run when the Release takes over existing objects, and adds a note for each skipped hook. */
 async function omitProvenHooks(
   ctx: ClusterContext,
   rollout: Rollout,
@@ -402,7 +405,7 @@ async function omitProvenHooks(
 ): Promise<RenderHook[]> {
   const { release, findings } = ctx;
   if (!maySkipHooks(release, hooks) || !results.some(({ live }) => live)) return hooks;
-  // Whether hidden values equal the live ones would confirm a guess.
+  // Hidden values are not compared with live ones, because the result would confirm a guess of a secret.
   const isComparable = rollout.merged.isExact && listHiddenRenders(ctx, rollout).length === 0;
   const { phases: proven, reason } = isComparable
     ? await findProvenPhases(ctx, { objects, hooks })
@@ -427,7 +430,10 @@ function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview):
   return rival ? { key, cause: "Conflict", error: `Release ${keyOf(rival)} renders it too` } : preview;
 }
 
-/** Describes the wait of a first rollout that changes the objects of a Release that the hub does not have. */
+/**
+ * Returns a message if the Release's first rollout waits for a manual sync. It does so if it would change objects that
+ * belong to a Release that the hub no longer has.
+ */
 function describeOverwrites({ release }: ClusterContext, results: readonly ObjectPreview[]): string | undefined {
   if (activeRender(release.status)) return undefined;
   const onCluster = results.filter(({ key }) => !goesToHub(release, key.group));
@@ -454,7 +460,7 @@ async function findBrokenParent(ctx: ClusterContext): Promise<string | undefined
     readerUid: object.metadata.uid,
     reads,
   });
-  return wait && `${wait.message}. That ends with the commit that repairs it`;
+  return wait && `${wait.message}. The wait ends with the commit that repairs the parent`;
 }
 
 /** Reports the hold of `spec.hub.maxDelete` on edits, and records which manifests of a parent are not applied. */

@@ -37,8 +37,8 @@ export async function predictUninstall(
 }
 
 /**
- * Predicts which of the objects the tool that deploys them deletes.
- * @param remaining unset if the application is removed
+ * Predicts which of the `objects` are deleted by the tool that deploys them, such as Argo CD or Flux.
+ * @param remaining the objects that the application still has after the change. Unset if the application is removed
  */
 export async function predictObservedUninstall(
   ctx: ClusterContext,

@@ -181,7 +181,10 @@ async function findDoubt(ctx: ReportContext & Surroundings, preview: CheckedPrev
   return isUncertain ? "it has placeholders for Secret data or generated values" : undefined;
 }
 
-/** One exact field suffices for a rejection or a recreation. Without fields, the whole object counts. */
+/**
+ * Whether all of the `fields` have only approximate values, such as placeholders. One exact field is enough to predict
+ * a rejection or a recreation. Without `fields`, it checks the object as a whole.
+ */
 async function areApproximate(ctx: ReportContext, key: EntryKey, fields: readonly string[] = []): Promise<boolean> {
   for (const field of fields.length > 0 ? fields : [""]) if (!await ctx.isApproximate(key, field)) return false;
   return true;

@@ -32,7 +32,7 @@ interface Versions {
   merged: Unstructured;
   /** The manifests that the author of the change may read. */
   shown: (Unstructured | undefined)[];
-  /** The manifests of the retained Renders, without their hidden text. */
+  /** The object's manifests in the Release's retained Renders, with their hidden values masked. */
   masked?: (Unstructured | undefined)[];
   /** The base with its real values. */
   real: Unstructured | undefined;
@@ -49,7 +49,10 @@ const PUBLIC_FIELD = new RegExp(`^/spec/(.*/)?(${
     "whenScaled|kind|\\w+(Policy|Seconds|Threshold|Limit)",
   ].join("|")
 })$`);
-/** The same for a claim or a Namespace that an uninstall has left, as it does together with a Secret. */
+/**
+ * The fields whose live values count as public in a claim or a Namespace that an uninstall has left behind, as it does
+ * together with a Secret.
+ */
 const LEFT_FIELD =
   /^\/(metadata\/(labels\/|annotations\/helm\.sh\/resource-policy$)|spec\/(accessModes|resources|storageClassName))/;
 /** The same for Convoy's own kinds. */
@@ -97,10 +100,10 @@ export async function withholdGuesses(
     const manifest = !findShown(key) && isKeptSecret(live, release) &&
       createManifestFinder(input.rendered.objects, release)(key);
     const kept = manifest && withKeptValues(release, key, { manifest, live, probe: await (probe ??= rollout.probe()) });
-    // kubectl's annotation has a copy of the data.
+    // Skip a Secret with kubectl's last-applied annotation, because that has a copy of the data.
     if (kept && !kept.metadata.annotations?.[LAST_APPLIED]) {
       const result = await previewInstead(input, key, kept);
-      // A rejection may be due to a substitute, and may quote a live value.
+      // Use only a successful dry run. A rejection may be due to a substitute value, and may quote a live value.
       if (result && !result.cause && !result.error && !result.effect) return { ...result, note: KEPT_SECRET };
     }
     let versions: Versions = { merged, shown: [findShown(key), findDeployed(key)], real: findReal(key) };
@@ -118,7 +121,7 @@ export async function withholdGuesses(
     if (paths.length > 0 && ownership === "own") {
       const { plain, masked } = await (retained ??= loadRetainedRenders(ctx, isPublic));
       const shown = [...versions.shown, ...plain.map((find) => find(merged))];
-      // The cluster is not at the base, so the checksum behind a substitute may be the live one.
+      // The cluster is not at the base, so a checksum that was replaced with `SUBSTITUTE` may equal the live one.
       const substituted = Object.entries(getPodAnnotations(merged)).filter(([, value]) => value === SUBSTITUTE);
       paths = [
         ...findGuesses({ ...versions, shown, masked: masked.map((find) => find(merged)) }, live),
@@ -186,7 +189,8 @@ function getPodAnnotations(workload: Unstructured): ReturnType<typeof getObject>
 }
 
 /**
- * A cluster can be behind the base, and after an unfinished rollout its objects can be those of several Renders.
+ * Loads the Release's retained Renders, and returns a function for each that finds an object's manifest in it. Live
+ * objects can come from any of them, because a cluster can be behind the base or have an unfinished rollout.
  * @param isPublic whether the base and the active Render have no hidden values. Otherwise all Renders are masked
  */
 async function loadRetainedRenders(
@@ -205,8 +209,9 @@ async function loadRetainedRenders(
 }
 
 /**
- * Finds a manifest as a diff shows it, but without any value of a looked-up Secret. Finds none in a Render with Secret inputs,
- * or without a record of those texts.
+ * Returns a function that finds an object's manifest in the Render. The manifest is masked as in a diff, and the values
+ * of looked-up Secrets are masked too. The function finds nothing if the Render has Secret inputs, or does not record
+ * which parts to mask.
  */
 export function createMaskedFinder(release: Release, render: StoredRender): Finder {
   const records = [render.hiddenSpans, ...render.lookedUpSecrets ? [render.lookupSpans] : []];
@@ -220,7 +225,10 @@ export function createMaskedFinder(release: Release, render: StoredRender): Find
   };
 }
 
-/** Returns the fields in which the manifest overwrites a live value that no readable manifest has, whichever actor has set it. */
+/**
+ * Returns the paths of the fields in which the merged manifest may guess a hidden value. In these fields, it overwrites
+ * a live value that is in no manifest that the change's author may read. It does not matter who has set the live value.
+ */
 function findGuesses({ merged, shown, masked = [], real }: Versions, live: Unstructured): string[] {
   const listPaths = (from: Unstructured | undefined, to: Unstructured | undefined) =>
     listGuesses(encodeSecret(merged), encodeSecret(from), encodeSecret(to))

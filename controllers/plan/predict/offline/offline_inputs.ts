@@ -1,4 +1,8 @@
-/** Provides the values, variables and keys of a render without its cluster. What is unknown gets a placeholder. @module */
+/**
+ * Provides the Helm values, variables and decryption keys for rendering a Release without access to its cluster.
+ * Unknown values get placeholders.
+ * @module
+ */
 import { Buffer } from "node:buffer";
 import type { Release } from "../../../../shared/api/mod.ts";
 import { stringifyJson } from "../../../../shared/base/json/mod.ts";
@@ -15,7 +19,10 @@ type Reference = Parameters<ReplaceData>[0];
 /** A use of a variable that has no default. */
 const REQUIRED_VARIABLE = /(?<!\$)\$\{#?([A-Za-z_]\w*)(?!\w|:?[=?+-])/g;
 
-/** @throws as `prepare` and {@link ValuesReader.read} do */
+/**
+ * Prepares the render job of a Release without reading its cluster. Unknown values and variables get placeholders.
+ * @throws as `prepare` and {@link ValuesReader.read} do
+ */
 export async function prepareOffline(
   { standIn, values: reader }: { standIn: ClusterStandIn; values: ValuesReader },
   side: ReleaseSide,
@@ -55,7 +62,7 @@ export async function prepareOffline(
   const inputs = { ...values, ...placeholders.sops, keyService: () => Promise.resolve(new Uint8Array()) };
   if (!unknownVariables) return await prepare(inputs);
 
-  // Only the files tell which variables the missing object must have.
+  // A ConfigMap or Secret with variables is missing, so find their names in the files and give each a placeholder.
   const known = new Set([
     ...values.variables.map(({ name }) => name),
     ...Object.keys(render.substitute?.variables ?? {}),
@@ -73,7 +80,10 @@ export async function prepareOffline(
   return used.every((name) => known.has(name)) ? job : await prepareWith([...required, ...used]);
 }
 
-/** Returns the text for a key of an object that is missing or encrypted. */
+/**
+ * Returns a made-up value for a key of a ConfigMap or Secret that is missing or encrypted. It is a placeholder, or `{}`
+ * if the key holds a whole Helm values file.
+ */
 function invent(release: Release, reference: Reference, key: string, placeholders: Placeholders): string {
   const { kind, name, targetPath, clusterNamespace } = reference;
   const title = `${kind} ${clusterNamespace ? `${clusterNamespace}/` : ""}${name}`;
@@ -82,7 +92,7 @@ function invent(release: Release, reference: Reference, key: string, placeholder
   }
   placeholders.keys.add(`the values in ${title}`);
   placeholders.hasUntracedInputs = true;
-  // The base has shown that the chart can do without them, unless only the change reads them.
+  // If the base reads these values too, its render has shown that the chart works without them.
   placeholders.lacksInputs ||= !placeholders.isReviewed(title);
   return "{}";
 }

@@ -1,4 +1,4 @@
-/** Stands for a cluster that a plan cannot reach. @module */
+/** Provides a fake client and target in place of a cluster that a plan cannot reach. @module */
 import type { Release } from "../../../../shared/api/mod.ts";
 import type { Target, Targets } from "../../../../shared/cluster/target/mod.ts";
 import { createManifestFinder } from "../../../../shared/hub/mod.ts";
@@ -23,15 +23,15 @@ export function createEmptyClient(): KubeClient {
   };
 }
 
-/** Returns a registry that has `get` only. */
+/** Wraps `get` as a `Targets` registry. Its `probe` rejects, and its other methods do nothing. */
 export function toTargets(get: Targets["get"]): Targets {
   const probe = (): Promise<never> => Promise.reject(new Error("A plan does not probe clusters"));
   return { get, probe, onChange: () => () => {}, getExpiry: () => undefined, close() {} };
 }
 
 /**
- * Returns a cluster that serves every kind, and has exactly these manifests of the Release. A custom kind counts as
- * namespaced unless one of them defines it.
+ * Returns a fake cluster that serves every kind, and whose only objects are the given manifests of the Release. A
+ * custom kind counts as namespaced unless a CRD among them defines its scope.
  */
 export function createOfflineTarget(release?: Release, objects: readonly Unstructured[] = []): Target {
   const empty = createEmptyClient();

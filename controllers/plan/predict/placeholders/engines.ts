@@ -13,7 +13,9 @@ import type { Placeholders } from "./placeholders.ts";
 export type GeneratedValues = "Fixed" | "Fresh" | "Renewed";
 
 /**
- * @param onGenerated called if a manifest has fresh values
+ * Wraps the engines so that Helm's `lookup` returns placeholders instead of live data.
+ * @param generated what functions such as `randAlphaNum` return
+ * @param onGenerated called if a manifest has newly generated values
  * @param isKept selects the objects that a lookup finds even if the base does not look them up
  */
 export function withPlaceholders(

@@ -17,7 +17,10 @@ export class Placeholders {
   readonly doubts = new Set<string>();
   /** The states of the SOPS files that the change adds or edits. */
   readonly encryptedFiles = new Set<"Verified" | "Unverified">();
-  /** The ConfigMaps that Git lacks on either side. A change cannot make one public by adding its manifest. */
+  /**
+   * The ConfigMaps whose data is private, because their manifest is not in Git on at least one side. A change therefore
+   * cannot reveal the data of one by adding its manifest.
+   */
   readonly privateConfigMaps = new Set<string>();
   /** The objects that lookups have returned, with placeholders. */
   readonly lookups = new Map<string, JsonValue>();
@@ -27,11 +30,11 @@ export class Placeholders {
   hidesTemplates = false;
   /** Whether the change reads data that gets no placeholders, and is empty instead. */
   lacksInputs = false;
-  /** Whether a plan without a cluster has left out values, or has invented a text that is no placeholder of this class. */
+  /** Whether a plan without a cluster has omitted values, or has made up a value that this class does not track. */
   hasUntracedInputs = false;
   /** Whether the base can be rendered only with its real values. */
   breaksBase = false;
-  /** Selects the values of those ConfigMaps and of an entry point that are rendered as they are. */
+  /** Selects the values of `privateConfigMaps` and of an entry point that need no placeholder. */
   isPublic: IsPublic = createPublicTest();
   #isBase = true;
   readonly #readByBase = new Set<string>();

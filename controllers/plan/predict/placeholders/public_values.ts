@@ -1,6 +1,7 @@
 /**
- * Decides which of the settings that Git lacks need no placeholder: the data of a ConfigMap, and the values of an entry point.
- * The change has no say, so it tests no guess.
+ * Decides which values from outside Git a plan may render without a placeholder. These values are the data of
+ * ConfigMaps and the values of an entry point. The decision depends only on the base, so a change cannot use it to test
+ * a guess.
  * @module
  */
 import { ENTRY_VALUES_SUFFIX, listValueReferences, type Release } from "../../../../shared/api/mod.ts";
@@ -11,7 +12,7 @@ import { listSources, type RenderJob } from "../../../../shared/render/pipeline/
 
 export type IsPublic = (text: string) => boolean;
 
-/** A placeholder would be invalid as a quantity or a duration. */
+/** Matches a short quantity or duration, such as `512Mi`. It stays, because a placeholder would be invalid there. */
 const QUANTITY = /^\d{1,4}(m|[KMGT]i|ms|s|h)$/;
 
 export function isEntryValuesSecret({ spec }: Release, { kind, name }: { kind: string; name: string }): boolean {
@@ -25,9 +26,10 @@ export function readsPrivateSettings(release: Release): boolean {
 }
 
 /**
- * Returns a test for the values that are short, or that the base shows anyway: in a file or in the name of an object.
- * @param job the base with a placeholder for every value
- * @param objects the base with its real values
+ * Returns a function that tests whether a value is public. It is if it is short, or if the base already shows it in a
+ * file or in the name of an object.
+ * @param job the render job of the base, with a placeholder for every value
+ * @param objects the objects of the base, rendered with the real values
  */
 export function createPublicTest(job?: RenderJob, objects: readonly Unstructured[] = []): IsPublic {
   const names = toWords(objects.map(({ metadata }) => `${metadata.namespace ?? ""} ${metadata.name}`).join(" "));
@@ -35,7 +37,7 @@ export function createPublicTest(job?: RenderJob, objects: readonly Unstructured
   return (value) => {
     const text = value.trim();
     if (text.length < MIN_SECRET_LENGTH || QUANTITY.test(text)) return true;
-    // A domain becomes a name by replacing its dots.
+    // Punctuation is ignored in names, so that `example.com` is found in the name `example-com`.
     return (/^[\w.-]+$/.test(text) && names.includes(toWords(text))) || files.some((file) => containsText(file, text));
   };
 }

@@ -37,7 +37,10 @@ export function readRealData(side: ReleaseSide): ReplaceData {
   };
 }
 
-/** Replaces the data of Secrets, and of ConfigMaps that Git lacks, or that neither the base reads nor the change provides. */
+/**
+ * Returns a function that replaces the data of Secrets when a render reads them. It does the same for a ConfigMap that
+ * is not in Git, or that the base does not read and the change does not provide.
+ */
 export function readWithPlaceholders(side: ReleaseSide, placeholders: Placeholders): ReplaceData {
   const { release } = side;
   return async (reference, read) => {

@@ -31,7 +31,10 @@ export class PluginError extends Error {
 }
 
 const RENDER_TYPES = { helm: "Helm", kustomize: "Kustomize", directory: "Manifests" } as const;
-/** These are converted, instruct the parent, or affect only how Argo CD works. */
+/**
+ * Matches the Argo CD annotations that are not reported as lost. Each is converted, is an instruction to the parent
+ * Application, or affects only how Argo CD works internally.
+ */
 const KNOWN_ANNOTATION = new RegExp(
   "/(sync-wave|sync-options|compare-options|skip-reconcile|manifest-generate-paths|refresh|application-set-refresh|" +
     "hydrate|tracking-id|installation-id|deletion-approved|ignore-healthcheck|ignore-resource-updates|" +
@@ -129,12 +132,15 @@ function readSources(spec: Fields): Fields[] {
   return sources;
 }
 
-/** Returns the tool that the user has declared for the source's plugin. @throws PluginError */
+/**
+ * Returns the render type, such as Helm, that the user has declared with `--plugin` for the source's plugin.
+ * @throws PluginError if the plugin is not declared
+ */
 function readPluginType(source: Fields, { plugins = {} }: ApplicationContext): string {
   const name = source.string("plugin.name") ?? "";
   if (!Object.hasOwn(plugins, name)) throw new PluginError(source);
   for (const field of ["plugin.env", "plugin.parameters"].filter((field) => source.items(field).length > 0)) {
-    // With the digest, a plan reports an edit of the field.
+    // The digest makes the message change with the field, so that a plan reports an edit of the field.
     const digest = sha256(canonicalJson(source.peek(field))).slice(0, 8);
     source.drop(field, `Convoy renders with ${plugins[name]} and ignores this input of the plugin (digest ${digest})`);
   }

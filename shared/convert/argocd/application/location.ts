@@ -73,7 +73,7 @@ function convertRevision(
   resolved: string | undefined,
 ): JsonObject | undefined {
   const revision = source.string("targetRevision") ?? "HEAD";
-  // Without the prefix, the version would select the tag of another application.
+  // Fail instead of ignoring `tagPrefix`, because the bare version could select the tag of another application.
   if (source.string("tagPrefix") && (isRange(revision) || /^v?\d+(\.\d+)*([-+].*)?$/.test(revision))) {
     source.fail(
       "tagPrefix",

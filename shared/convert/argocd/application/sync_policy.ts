@@ -41,7 +41,7 @@ export function convertSyncPolicy(spec: Fields, cascades: boolean, context: Appl
     policy.drop("syncOptions", "Delete=confirm: deleting the Release orphans instead", "Minor");
   }
 
-  // Without that option, the rules affect only Argo CD's comparison, and a sync applies the fields.
+  // Without RespectIgnoreDifferences, the rules affect only Argo CD's comparison, and a sync still applies the fields.
   const ignore = [...spec.items("ignoreDifferences").flatMap(convertIgnoreRule), ...settings.ignore]
     .map((rule) => options.has("RespectIgnoreDifferences=true") ? rule : { ...rule, applyChanges: true });
   const retries = readRetries(policy, isAutomatic);
@@ -64,7 +64,7 @@ function readOptions(policy: Fields, { isFollowed }: ApplicationContext): Set<st
   return new Set(
     policy.items("syncOptions").map((item) => {
       const option = item.string() ?? "";
-      // The Releases of a following root drop unknown fields wherever Argo CD does.
+      // A following root does not lose Validate=false, because its Releases drop unknown fields wherever Argo CD does.
       if (!CARRIED_OPTIONS.test(option) && !(isFollowed && option === "Validate=false")) {
         const impact = option === "PrunePropagationPolicy=orphan" ? "DataLoss" : "Deployment";
         item.drop("", `${option}: ${LOST_OPTIONS.get(option) ?? "the option is unknown"}`, impact);
