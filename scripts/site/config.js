@@ -64,7 +64,11 @@ export default {
           options: {
             // These phrases count as one word, because their parts are too common to find them.
             tokenize: (text) =>
-              text.replace(/\b(in(?=-cluster)|read(?=.only)|auto(?=.sync)|multi(?=.tenan)|add(?=-on)|argo(?=.cd))[ -]/gi, "$1")
+              text.replace(
+                /\b(in(?=-cluster)|read(?=.only)|auto(?=.sync)|multi(?=.tenan)|add(?=-on)|argo(?=.cd))[ -]/gi,
+                "$1",
+              )
+                .replace(/\bapp[ -]of[ -]apps\b/gi, "appofapps")
                 .replace(/\broll(?:s|ed|ing)?[ -](back|out)\b/gi, "roll$1")
                 .replace(/\b(?:log|sign)(?:s|g?ed|g?ing)?(?: me)?[ -]out\b/gi, "logout")
                 // The path of a field counts as one word too.
@@ -100,9 +104,11 @@ export default {
             fuzzy: (term) => term.length > 5 && 1,
             boostDocument(id, term, { title, titles }) {
               if (/\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id) && !term.includes(".")) return 0.3;
+              if (/\/(switch|reasons|cli)\b/.test(id)) return 0.6;
               // A page whose title has the word is about it, while a section may only mention it.
-              if (titles.length === 0 && title.toLowerCase().replaceAll(" ", "").includes(term)) return 3;
-              return /\/migration\/|\/(switch|reasons|cli)\b/.test(id) ? 0.6 : 1;
+              const isTopic = titles.length === 0 && title.toLowerCase().replaceAll(" ", "").includes(term);
+              if (isTopic) return id.includes("/migration/README") ? 2.5 : 1.7;
+              return id.includes("/migration/") ? 0.6 : 1;
             },
             boost: { title: 3, text: 2, titles: 0.5 },
           },

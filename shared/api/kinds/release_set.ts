@@ -36,7 +36,9 @@ const templateSpec = releaseSpec.omit({
   createNamespace: allowExpressions(releaseSpec.shape.createNamespace),
   dependsOn: allowExpressions(releaseSpec.shape.dependsOn),
   serviceAccountName: allowExpressions(releaseSpec.shape.serviceAccountName),
-}).describe("A Release spec without cluster, hub, suspend, desiredState, pin, mutations and lifecycle.");
+}).describe(
+  "A Release spec without cluster, hub, suspend, desiredState, pin, mutations, lifecycle, pinnedInputs and freezeOverride.",
+);
 
 const variables = () => z.record(z.string(), z.string()).meta({ maxProperties: 100 });
 

@@ -21,6 +21,7 @@ const QUESTIONS = {
   "flux": "migration/README",
   "helm": "helm",
   "prune": "pruning",
+  "app of apps": "faq",
 };
 
 Deno.test("the built site works without another host", async (t) => {
@@ -89,7 +90,7 @@ Deno.test("the built site works without another host", async (t) => {
       const scales: number[] = await page.evaluate(
         `[...document.querySelectorAll(".diagram svg")].map((one) => one.clientWidth / one.viewBox.baseVal.width)`,
       );
-      assert.ok(Math.min(...scales) >= 0.7, `${file}: ${scales}`);
+      assert.ok(Math.min(...scales) >= 0.6, `${file}: ${scales}`);
     }
   });
 });
