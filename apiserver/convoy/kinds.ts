@@ -143,7 +143,7 @@ const releaseFindings: PrinterColumn = {
 const releaseTitle: PrinterColumn = {
   ...computedColumn(
     "Title",
-    "The name of a converted Release in Argo CD or Flux. It is internal.",
+    "The name of a converted Release in Argo CD or Flux. This column is internal.",
     readApplicationName,
   ),
   isHidden: true,
@@ -152,7 +152,7 @@ const releaseTitle: PrinterColumn = {
 const releaseNamedRevision: PrinterColumn = {
   ...computedColumn(
     "NamedRevision",
-    "The revision of the latest rollout, if it is not applied yet. It is internal.",
+    "The revision of the latest rollout, if it is not applied yet. This column is internal.",
     (release) => {
       const named = readNamedRevision(release);
       return named === readAppliedName(release) ? undefined : named;
@@ -188,7 +188,7 @@ const entries: KindEntry[] = [
       },
       versionColumn(
         "Version",
-        "The deployed chart and the first images, and what a rollout changes.",
+        "The deployed chart and a short list of images. During a rollout, it shows only those that change.",
         summarizeVersion,
       ),
       versionColumn("Chart", "The deployed chart, as NAME-VERSION.", readChart),

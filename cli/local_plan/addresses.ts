@@ -124,7 +124,7 @@ export class AddressPolicy {
 }
 
 export function refuseHost(host: string): SourceFailure {
-  const cause = "only the change leads to this address, and it is not a public HTTPS server";
+  const cause = "your change introduces this address, which is not a public HTTPS server";
   return new SourceFailure(
     "HostDenied",
     `Cannot fetch from ${host}: ${cause}; if you trust it, pass --allow-host ${host}`,

@@ -35,7 +35,7 @@ const ACTIONS = {
   Suspend: "Scale a Release's workloads to zero and suspend its CronJobs. To stop only reconciling, use `convoy pause`",
   Resume: "Undo `convoy suspend` or `convoy retire`. To undo `convoy pause`, use `convoy unpause`",
   Rollback: "Roll a Release back to an earlier Render that has succeeded, and pin it until `convoy unpin`. " +
-    "For a ReleaseSet, roll back one step or all of them. What you undo stays away until its fix is named or deployed",
+    "For a ReleaseSet, roll back one step or all of them. The undone change is held back until you deploy a fix or name one with `convoy unpin --revision`",
   Retire: "Delete a Release's objects from its cluster, but keep the Release and its history",
 } as const;
 

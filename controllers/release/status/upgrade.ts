@@ -71,7 +71,8 @@ export function migrateRollback(builder: StatusBuilder): void {
  * Adds the versions to a status that lacks them, such as one that an earlier version of Convoy wrote. It reads the
  * stored Render, so it also works for a Release that is paused or whose cluster is unreachable.
  *
- * The mutations of earlier rollouts are not recorded. If the latest rollout has not succeeded, `running` stays unset.
+ * If the latest rollout has not succeeded, `running` stays unset, because the status does not record which mutations
+ * the earlier rollouts applied.
  */
 export async function addMissingVersions(
   { release, wallTime, renderer }: Uses<"release" | "wallTime" | "renderer">,

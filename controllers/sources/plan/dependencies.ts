@@ -149,7 +149,8 @@ function getAddress({ type, repository, reference }: MissingDependency): string 
  */
 export function mergedRemoteFailure(dependency: MissingDependency): SourceFailure {
   const problem = `The ${describeDependency(dependency)} follows the branch that the change is merged into`;
-  return new UnplannedFetch("Unsupported", `${problem}; reference it by a relative path or a commit`);
+  const fix = "reference it by a relative path or a commit";
+  return new UnplannedFetch("Unsupported", `${problem}, so a plan cannot predict its files; ${fix}`);
 }
 
 /** Returns the URL of the Git repository from which an entry was fetched, if any. */

@@ -30,9 +30,11 @@ export function selectTakeoverBase({ spec }: Release, status: ReleaseStatus): Re
 }
 
 /**
- * Returns a function that finds how an object's manifest differs from the one in the Render of {@link findBaseRender}.
- * If an incomplete rollout has since changed the object's ignored fields, the live object records that rollout's
- * Render, and the comparison uses it instead.
+ * Returns a function that finds how an object's manifest differs from its earlier one. Ignored fields with
+ * `applyChanges` are written only if their value in the manifest has changed.
+ *
+ * The earlier manifest is normally that of {@link findBaseRender}. If an incomplete rollout has since changed the
+ * object's ignored fields, the live object names that rollout's Render, and the comparison uses it instead.
  */
 export function createChangeFinder(
   { release, status, client }: Uses<"release" | "status" | "client">,

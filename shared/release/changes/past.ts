@@ -23,8 +23,8 @@ export function findPast(
   const { history = [], renders = [], next } = status;
   const current = history.at(-1)?.renderRef === renderRef ? history.at(-1) : undefined;
   if (current && isRolloutSucceeded(status)) return undefined;
-  // Leave a rollout failed if an earlier version of Convoy failed it. Completing it after an upgrade could restart
-  // Pods.
+  // Earlier versions of Convoy did not set `mayKeepFields`. A rollout that failed under one of them stays failed,
+  // because completing it after an upgrade could restart Pods.
   if (current && isFailedResult(current.result) && !current.mayKeepFields) return undefined;
   const isStored = (name: string | undefined): boolean => renders.some((row) => row.renderRef === name);
   const loadManifest = async (name: string): Promise<Unstructured | undefined> => {

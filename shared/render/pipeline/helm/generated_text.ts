@@ -67,8 +67,8 @@ export class GeneratedTexts {
       earlierText!.match(new RegExp(`[\\w+/-]{${part.replace(/=+$/, "").length},}`, "g"))?.some((word) =>
         !result.includes(word)
       ) ?? false;
-    // A value counts as newly added to a multi-line file if no word of the earlier text could be its earlier value.
-    // That test cannot work for a value with special characters, which looks like the text around it.
+    // A value counts as newly added to a multi-line file unless the earlier text has a word that is at least as long
+    // and is missing from the result. A value with special characters never counts as new, because it is not one word.
     const isNew = (part: string): boolean =>
       earlierText?.includes("\n") === true && /^[\w+/=-]+$/.test(part) && !hasCandidate(part);
     const isComplete = restored.every((part, at) => part !== undefined || isNew(parts[at]!));
