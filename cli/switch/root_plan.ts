@@ -38,7 +38,7 @@ export interface RootPlan extends Plan {
   stages: Stage[];
   skipped: Skipped[];
   notes: string[];
-  /** The applications that an earlier run has switched, and whose rollouts have all failed. */
+  /** The applications that an earlier run has switched, and of which at least one Release has never succeeded. */
   failed: string[];
   /** Whether the rest can only be planned after these stages. */
   isPartial: boolean;

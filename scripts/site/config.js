@@ -107,7 +107,7 @@ export default {
               if (/\/(switch|reasons|cli)\b/.test(id)) return 0.6;
               // A page whose title has the word is about it, while a section may only mention it.
               const isTopic = titles.length === 0 && title.toLowerCase().replaceAll(" ", "").includes(term);
-              if (isTopic) return id.includes("/migration/README") ? 2.5 : 1.7;
+              if (isTopic) return id.includes("/migration/README") ? 3.2 : 1.7;
               return id.includes("/migration/") ? 0.6 : 1;
             },
             boost: { title: 3, text: 2, titles: 0.5 },

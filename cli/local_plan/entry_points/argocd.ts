@@ -225,7 +225,10 @@ function selectsEnvironment(graph: ArgoGraph, chart: string): boolean {
     [...graph.listBelow([chart])].some((node) => graph.charts.has(node) && graph.listEnvironments(node).length > 0);
 }
 
-/** Whether a chart passes all of its values to its Applications, and leaves some to whoever installs it. */
+/**
+ * Whether a chart expects values from whoever installs it. A template then uses `.Values` as a whole, and the chart's
+ * `values.yaml` is missing or has a null entry.
+ */
 function lacksValues({ charts, repository }: ArgoGraph, chart: string): boolean {
   const [values] = repository.texts.get(posix.join(chart, "values.yaml"))?.objects ?? [];
   return charts.get(chart)?.some(({ text }) => /\.Values(?![.\w])/.test(text)) === true &&

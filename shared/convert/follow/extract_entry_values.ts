@@ -35,7 +35,8 @@ export interface EntryValues {
   /** The data of the Secret. */
   values: Record<string, string>;
   /**
-   * The fields whose value is not in the repository, but stays readable because hiding it would change applications.
+   * The fields whose value is not in the repository, but stays as plain text in the root's spec, because moving it to
+   * the Secret would change the converted Releases.
    */
   readable: string[];
   /** The fields whose value is not in the repository, and is hidden although that changes applications. */

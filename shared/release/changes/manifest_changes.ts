@@ -19,7 +19,8 @@ export function findBaseRender({ observedSince, takeoverBase, renderRef, history
 
 /**
  * Returns the value for `status.takeoverBase`. It is set when the other tool stops deploying, and stays until that tool
- * resumes or a Render is applied completely. Call it before `status.next` changes.
+ * resumes or a Render is applied completely. Only a Release with an `applyChanges` rule in `drift.ignore` gets one.
+ * Call it before `status.next` changes.
  */
 export function selectTakeoverBase({ spec }: Release, status: ReleaseStatus): ReleaseStatus["takeoverBase"] {
   const { observedSince, takeoverBase, toolObject, next } = status;

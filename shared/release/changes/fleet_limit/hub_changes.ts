@@ -32,7 +32,7 @@ export type ChangeContext =
  */
 export interface ApplyProgress {
   isAccepted(id: string): boolean;
-  /** Whether this reconcile directly continues one that has yielded its worker. */
+  /** Whether the previous reconcile stopped midway only to give its worker to other Releases, and this one resumes it. */
   isContinued: boolean;
   /** The results of dry runs by entry ID, with a digest of their inputs and the live object's resourceVersion. */
   dryRuns: Map<string, { basis: string; version: string | undefined; result: Unstructured }>;
