@@ -70,6 +70,11 @@ export function findKind(input: string): Resource | undefined {
   );
 }
 
+/** Returns the kind of `KIND NAME…` or `KIND -l …`. A single word is a name, because a Release may be called "cluster". */
+export function findLeadingKind(args: readonly string[], selector: string | undefined): Resource | undefined {
+  return args.length > 1 || selector !== undefined ? findKind(args[0] ?? "") : undefined;
+}
+
 /** Parses one `NAME` or `KIND/NAME`. @throws UsageError */
 export function parseName(argument: string, kinds: readonly Resource[] = [RELEASES]): Selection["named"][number] {
   const [name, kind, ...rest] = argument.split("/").reverse();
@@ -110,8 +115,7 @@ export function parseSelection(
   checkSelector(selector);
   // Only a set has steps.
   if (step !== undefined && selector === undefined) kinds = [...new Set([RELEASE_SETS, ...kinds])];
-  // A single word is a name, because a Release may be called "cluster".
-  const leadingKind = args.length > 1 || selector !== undefined ? findKind(args[0] ?? "") : undefined;
+  const leadingKind = findLeadingKind(args, selector);
   const resource = leadingKind ? kinds.find((k) => k.kind === leadingKind.kind) : kinds[0];
   if (!resource) {
     throw new UsageError(

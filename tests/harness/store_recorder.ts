@@ -8,7 +8,7 @@ import type { MemoryStorage, StorageEvent } from "../../apiserver/storage/mod.ts
 export interface Change {
   phase: string;
   type: "CREATE" | "DELETE";
-  /** `/group/resource/namespace/name`. */
+  /** The object's key in the store, as `/group/resource/namespace/name`. */
   key: string;
   uid: string;
 }

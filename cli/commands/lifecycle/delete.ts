@@ -18,7 +18,14 @@ import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { UsageError } from "../../common/output.ts";
 import { findParent } from "../../common/parent.ts";
 import { runTargetAction } from "../../common/target_action.ts";
-import { addTargetArguments, findKind, parseSelection, type SelectOptions, type Target } from "../../common/targets.ts";
+import {
+  addTargetArguments,
+  findKind,
+  findLeadingKind,
+  parseSelection,
+  type SelectOptions,
+  type Target,
+} from "../../common/targets.ts";
 import { findUsers, formatUsers } from "../../common/users.ts";
 import { findOwningSet } from "../../set/client.ts";
 import { waitForDeletion } from "../../wait/deletion.ts";
@@ -82,12 +89,9 @@ export function addDelete(program: Command, io: CommandIo): void {
     });
 }
 
-/** A single word is a name, even if it is also a kind. */
 function namesSet(args: readonly string[], { selector }: Options): boolean {
-  const hasLeadingKind = args.length > 1 || selector !== undefined;
-  return args.some((text, i) =>
-    (text.includes("/") || (i === 0 && hasLeadingKind)) && findKind(text.split("/")[0]!)?.kind === RELEASE_SETS.kind
-  );
+  const kinds = args.filter((text) => text.includes("/")).map((text) => findKind(text.split("/")[0]!));
+  return [findLeadingKind(args, selector), ...kinds].some((resource) => resource?.kind === RELEASE_SETS.kind);
 }
 
 function createSetError(args: readonly string[], options: Options): UsageError {

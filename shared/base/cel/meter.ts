@@ -16,7 +16,7 @@ const ALLOCATING = new Set(["list", "map", "call", "rcall", "+"]);
 const ALLOCATION_COST = 4;
 const OPERATORS = new Set(["+", "==", "!=", "<", "<=", ">", ">=", "in", "[]", "[?]"]);
 
-/** The values of the variable and the accumulator of a macro. */
+/** The state of a CEL macro such as `list.all(x, …)`: the current element `x`, and the result so far. */
 interface Scope {
   iterValue?: unknown;
   accuValue?: unknown;

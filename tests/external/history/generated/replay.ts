@@ -38,7 +38,7 @@ export interface JudgedCommit extends Expectation {
 export interface GeneratedResult {
   commits: JudgedCommit[];
   fetches: number;
-  /** Where the cluster differed from the output of Helm and Kustomize. */
+  /** Describes each difference between the cluster's objects and what the Helm and Kustomize programs rendered. */
   differences: string[];
 }
 
