@@ -128,7 +128,7 @@ export async function openAdmission(
         }
       }
       if (subresource) return;
-      if (kind === "Release" && old) limitEarlierSyncRequest(object, old);
+      if (kind === "Release" && old) limitEarlierSyncRequest(object, old, request);
       if (kind === "Cluster") preserveRateLimit(object, old, request);
       const schema = schemas.get(request.kind);
       // A dropped null leaves the spec unchanged.

@@ -1,12 +1,30 @@
-/** Keeps a sync request from before `spec.syncPolicy: Manual` from approving a Render. @module */
-import { type Release, SYNC_APPROVES, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import type { JsonObject } from "../../../shared/base/json/mod.ts";
+/** Keeps a sync request that the controller has not seen yet from approving changes that were made after it. @module */
+import {
+  findNewApproval,
+  isRenderName,
+  type Release,
+  SYNC_APPROVES,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
+import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { APPLY_MANAGER } from "../../../shared/cluster/apply/mod.ts";
+import type { AdmissionRequest } from "../../generic/mod.ts";
+import { SET_MANAGER } from "./sets/set_member.ts";
 
-/** A request can stay unhandled for long, for example while the Release is paused. Nobody has reviewed anything for it. */
-export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject): void {
-  const { metadata: { annotations }, spec } = object as unknown as Release;
+/**
+ * Makes the existing request approve nothing if the write turns on manual sync, or edits what the Release renders.
+ * A request can stay unseen for long, for example while the controller waits for a cluster that does not answer.
+ */
+export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject, { fieldManager }: AdmissionRequest): void {
+  const release = object as unknown as Release;
   const before = old as unknown as Release;
+  const { metadata: { annotations }, spec } = release;
   const request = before.metadata.annotations?.[SYNC_REQUESTED_AT];
-  if (spec?.syncPolicy !== "Manual" || before.spec?.syncPolicy === "Manual" || !request) return;
-  if (annotations?.[SYNC_REQUESTED_AT] === request) annotations[SYNC_APPROVES] = request;
+  if (spec?.syncPolicy !== "Manual" || !request || annotations?.[SYNC_REQUESTED_AT] !== request) return;
+  const approval = findNewApproval(before);
+  // A parent or a ReleaseSet writes the spec of the commit that the request is meant for.
+  const isEdited = fieldManager !== APPLY_MANAGER && fieldManager !== SET_MANAGER &&
+    !equalJson([spec.source, spec.render ?? {}], [before.spec.source, before.spec.render ?? {}]);
+  const approvesEdit = isEdited && approval && !isRenderName(approval.target ?? "");
+  if (before.spec.syncPolicy !== "Manual" || approvesEdit) annotations[SYNC_APPROVES] = request;
 }

@@ -1,6 +1,6 @@
 /** Under `spec.syncPolicy: Manual`, each sync request deploys at most one new Render. */
 import assert from "node:assert/strict";
-import { RELEASES, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { type Release, RELEASES, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
@@ -135,3 +135,35 @@ Deno.test("a request from before the switch to manual sync approves nothing", as
     assert.equal(await t.value(), "1");
   }
 });
+
+for (const [outage, faults] of Object.entries({ "is down": { down: true }, "does not answer": { slow: 600_000 } })) {
+  Deno.test(`a sync while the cluster ${outage} deploys what waited, but no later edit`, async () => {
+    await using t = await start();
+    const { system, convoy } = t;
+    /** Syncs a new commit during an outage, and then changes the spec. */
+    async function syncAndEdit(value: string, spec: object) {
+      const head = await t.commit(value);
+      const waiting = await t.untilWaiting(head);
+      system.cluster().faults.set(faults);
+      // The first request keeps the controller busy, so that it sees the second only together with the edit.
+      await convoy("sync", "web", "--no-fetch", "--revision", waiting.status!.renderRef!);
+      assert.equal((await convoy("sync", "web")).code, 0);
+      await system.client.patch(RELEASES, KEY, { type: "merge", body: { spec } as never }, {
+        fieldManager: "kubectl-patch",
+      });
+      system.cluster().faults.set({});
+      const isDecided = (r: Release) =>
+        r.status?.handledSyncRequest === r.metadata.annotations?.[SYNC_REQUESTED_AT] &&
+        (hasCondition(r, "Applied", "Unknown", "WaitingForSync") || hasCondition(r, "RolloutSucceeded", "True"));
+      await system.until("web", isDecided, "the sync", 900_000);
+      return await t.target.get<Unstructured>(CONFIG_MAPS, KEY);
+    }
+    assert.equal((await convoy("sync", "web", "--wait")).code, 0);
+    assert.deepEqual((await syncAndEdit("2", { timeout: "20m" })).data, { value: "2" });
+    const live = await syncAndEdit("3", { render: { commonLabels: { reviewed: "no" } } });
+    assert.equal(live.metadata.labels?.reviewed, undefined);
+
+    assert.equal((await convoy("sync", "web", "--wait")).code, 0);
+    assert.equal((await t.target.get<Unstructured>(CONFIG_MAPS, KEY)).metadata.labels?.reviewed, "no");
+  });
+}
