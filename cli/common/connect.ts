@@ -20,7 +20,7 @@ import { UsageError } from "./output.ts";
 import { startTimeout } from "./timeout.ts";
 import { formatNames, parseWarnings } from "../../shared/base/format/mod.ts";
 import { formatMemberSelector } from "../../shared/hub/mod.ts";
-import { DEFAULT_DATA_DIR, restoreLink } from "./data_directory.ts";
+import { DEFAULT_DATA_DIR, restoreLink, suggestKubeconfig } from "./data_directory.ts";
 
 export interface ConnectOptions {
   kubeconfig?: string;
@@ -137,7 +137,7 @@ export async function findKubeconfigFiles(explicit: string | undefined): Promise
   }
   if (fallback.length > 0) return fallback;
   throw new UsageError(
-    `Cannot find Convoy's API server: pass --kubeconfig or set CONVOY_KUBECONFIG ("convoy run" writes ${local})`,
+    `Cannot find Convoy's API server: ${suggestKubeconfig()}`,
   );
 }
 

@@ -22,3 +22,14 @@ Deno.test("a command warns only if .convoy/kubeconfig takes precedence over anot
       assert.equal(await warnings("current-context: prod\n"), "");
     })
   ));
+
+Deno.test("a command that finds no Convoy names the kubeconfig of a demo in its directory", () =>
+  withTempDir(async (cwd) => {
+    await Deno.mkdir(join(cwd, ".convoy/demo"), { recursive: true });
+    await Deno.writeTextFile(join(cwd, ".convoy/demo/kubeconfig"), "");
+    const [program, ...args] = convoyCommand();
+    const env = { KUBECONFIG: join(cwd, "missing"), CONVOY_KUBECONFIG: "" };
+    const { code, stderr } = await new Deno.Command(program!, { args: [...args, "status"], cwd, env }).output();
+    assert.equal(code, 2);
+    assert.match(new TextDecoder().decode(stderr), /export CONVOY_KUBECONFIG=.convoy\/demo\/kubeconfig/);
+  }));

@@ -8,6 +8,17 @@ import * as fs from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 
 export const DEFAULT_DATA_DIR = ".convoy";
+export const DEMO_DATA_DIR: string = join(DEFAULT_DATA_DIR, "demo");
+
+/** Tells a user how to select Convoy's API server. Commands never choose the demo's, which would hide a real one. */
+export function suggestKubeconfig(): string {
+  const demo = join(DEMO_DATA_DIR, "kubeconfig");
+  return `pass --kubeconfig or set CONVOY_KUBECONFIG ${
+    fs.existsSync(demo)
+      ? `(for the demo, run "export CONVOY_KUBECONFIG=${demo}")`
+      : `("convoy run" writes ${join(DEFAULT_DATA_DIR, "kubeconfig")})`
+  }`;
+}
 
 /**
  * Returns the actual location of the data directory, without creating anything. In a checkout, that is the target of

@@ -4,6 +4,7 @@
  */
 import { GROUP } from "../../shared/api/mod.ts";
 import { type KubeClient, parseApiVersion, type Resource } from "../../shared/kube/client/mod.ts";
+import { suggestKubeconfig } from "./data_directory.ts";
 import { UsageError } from "./output.ts";
 import { matchesQualifier } from "./targets.ts";
 
@@ -58,7 +59,9 @@ export async function resolveResource(client: KubeClient, input: string): Promis
     return resource;
   }
   if (!all.some((r) => r.group.startsWith("convoy."))) {
-    throw new UsageError(`Cannot find the resource "${input}": this is not Convoy's API server; pass --kubeconfig`);
+    throw new UsageError(
+      `Cannot find the resource "${input}": this is not Convoy's API server; ${suggestKubeconfig()}`,
+    );
   }
   const listed = all.filter((r) => r.listed && r.group === GROUP).map((r) => r.plural);
   throw new UsageError(

@@ -18,6 +18,7 @@ import {
 import { BRANCH, createDemoBranch, planDemoBranch } from "../../demo/branch.ts";
 import { createProblems, DRIFTED, FAILING, revertDrift } from "../../demo/problems.ts";
 import { preparePromotion, type PromotionOptions } from "../../demo/promotion.ts";
+import { DEMO_DATA_DIR } from "../../common/data_directory.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { showUntilReady } from "../../demo/live_table.ts";
 import { UsageError } from "../../common/output.ts";
@@ -54,7 +55,7 @@ export function addDemo(program: Command, print: Print): void {
     .option(
       "--data-dir <folder>",
       "directory for the demo's state, which the next run reuses",
-      join(".convoy", "demo"),
+      DEMO_DATA_DIR,
     )
     .option("--listen <host:port>", "listen address of the API server; port 0 selects a free port", "127.0.0.1:0")
     .option("--timeout <seconds>", "time in seconds to wait for all Releases to become ready", "600")
