@@ -223,6 +223,7 @@ const entries: KindEntry[] = [
     status: true,
     columns: [
       column("Clusters", ".status.clusters.total", "integer"),
+      column("Ready", ".status.clusters.ready", "integer"),
       column("Updated", ".status.clusters.updated", "integer"),
       column("Succeeded", ".status.clusters.succeeded", "integer"),
       column("Failed", ".status.clusters.failed", "integer"),

@@ -217,7 +217,10 @@ function countClusters(
     if (category === "pending" && (own === "failed" || own === "progressing")) category = own;
     counts[category]++;
   }
-  return { total: clusters.length, ...counts };
+  const ready = clusters.filter(({ health, unreachableSince }) =>
+    health === "Succeeded" && unreachableSince === undefined
+  );
+  return { total: clusters.length, ready: ready.length, ...counts };
 }
 
 function classify({ excluded, unreachableSince, current, awaitsSync, health }: RolloutState): Category {

@@ -261,8 +261,9 @@ export const releaseSetStatus = z.object({
   finishedAt: time().optional().describe("Time when all reachable clusters last finished rolling out this revision."),
   clusters: z.object({
     total: count("selected: the sum of succeeded, progressing, pending, failed, unreachable and held"),
+    ready: count("whose Release is rolled out and healthy, even if it has an earlier revision").optional(),
     updated: count("whose Release matches the template and overrides"),
-    succeeded: count("whose Release is applied, rolled out and currently healthy"),
+    succeeded: count("whose Release is updated, rolled out and currently healthy"),
     progressing: count("whose update is in progress"),
     pending: count("that are waiting to be updated or synced"),
     failed: count("whose rollout failed or whose Release cannot be updated"),
