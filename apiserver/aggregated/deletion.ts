@@ -30,7 +30,7 @@ export function createDeletionCheck(
     if (items.length === 0) return undefined;
     // The host cluster copies this message to the conditions of the terminating Namespace, where users see it.
     const names = items.map(({ key }, index) => index < MAX_NAMED ? key.split("/").at(-1) : "...");
-    return `they are retained until the Releases in this namespace are deleted: ${names.join(", ")}`;
+    return `these objects are retained until the Releases in this namespace are deleted: ${names.join(", ")}`;
   }
 
   /**

@@ -98,7 +98,9 @@ async function readFromHost(
   });
   // The browser would take these codes to be about the user.
   if (status === 401 || status === 403) {
-    throw new Error(`the host returned ${status}: allow the API server's ServiceAccount to ${verb} ${resource}`);
+    throw new Error(
+      `the host cluster returned ${status}: allow the API server's ServiceAccount to ${verb} ${resource}`,
+    );
   }
   return { status, headers, body };
 }

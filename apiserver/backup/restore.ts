@@ -59,11 +59,15 @@ export async function runRestoreStep(store: BackupStore, request: RestoreRequest
   const isStarted = marker?.id === id;
   if (step === "check" || step === "begin") {
     if (store.aggregated && !request.aggregated) {
-      throw rejection("the backup is from a standalone server, whose Secrets an aggregated server cannot serve");
+      throw rejection(
+        "the backup is from a standalone server, and an aggregated server cannot serve its Secrets. Restore it to a standalone server",
+      );
     }
     const mayReplace = isStarted || overwrite === true;
     if (!mayReplace && marker) {
-      throw rejection("the restore of another backup is unfinished. Finish it, or add --overwrite");
+      throw rejection(
+        "the restore of another backup is unfinished. Run convoy restore with that backup again, or add --overwrite",
+      );
     }
     if (!mayReplace) await requireUnused(storage);
     if (step === "begin") return await begin(storage, request, isStarted);
@@ -112,7 +116,7 @@ async function checkRecord(
     if (!input.optional || !missing.includes(input.key)) continue;
     throw rejection(
       `${key} would be deployed without its optional input, ${input.resource.kind} ${input.name}. ` +
-        "Create it first. It can be empty if it is no longer needed",
+        "Create the input first. It can be empty if it is no longer needed",
     );
   }
   const current = await storage.get(key);

@@ -134,7 +134,7 @@ function computedColumn(
 const releaseFindings: PrinterColumn = {
   ...computedColumn(
     "Findings",
-    "The input of the web UI's list of problems, as JSON. It is internal.",
+    "JSON data for the web UI's list of problems. This column is internal.",
     (release) => formatFindings(readReleaseState(release)) ?? undefined,
   ),
   isHidden: true,
@@ -183,7 +183,7 @@ const entries: KindEntry[] = [
       {
         ...column("Revision", ".status.source.revision", "string", 1),
         description:
-          "The revision that made the deployed version, or the one that an observed application is compared with.",
+          "The revision that produced the deployed version. For an observed application, the revision that it is compared with.",
         cell: (object) => readAppliedName(object as unknown as Release) ?? null,
       },
       versionColumn(
@@ -194,7 +194,7 @@ const entries: KindEntry[] = [
       versionColumn("Chart", "The deployed chart, as NAME-VERSION.", readChart),
       versionColumn(
         "Images",
-        "The deployed container images. Drift changes them only in an observed application.",
+        "The deployed container images. The list reflects drift only for an observed application.",
         readImages,
       ),
       computedColumn(
@@ -207,8 +207,12 @@ const entries: KindEntry[] = [
         "The start of the last rollout, or the last change of an observed Render.",
         (release) => readLastChange(release)?.time,
       ),
-      computedColumn("Author", "Who made that change.", (release) => readLastChange(release)?.author),
-      computedColumn("Subject", "Its commit's subject, or its trigger.", (release) => readLastChange(release)?.subject),
+      computedColumn("Author", "The author of the last change.", (release) => readLastChange(release)?.author),
+      computedColumn(
+        "Subject",
+        "The commit subject of the last change, or the trigger of its rollout.",
+        (release) => readLastChange(release)?.subject,
+      ),
       releaseMessage,
       releaseTitle,
       releaseNamedRevision,

@@ -237,7 +237,8 @@ async function redactRow(row: CommitRow, mayRead: (namespace: string) => Promise
     application: "",
     relation,
     state,
-    message: `A child that you may not read is in the state ${state}. For details, ask for the role view`,
+    message:
+      `A child that you may not read is in the state ${state}. For details, ask for the role view in its namespace`,
   };
 }
 
@@ -250,7 +251,7 @@ async function redactGap(
   const { application, state } = gap;
   if (application === formatApplication(root) || await mayRead(application.split(/[ /]/)[1]!)) return gap;
   const summary = `A child that you may not read lacks the commit, and is in the state ${state}`;
-  return { application: "", state, summary, cause: "for details, ask for the role view" };
+  return { application: "", state, summary, cause: "for details, ask for the role view in its namespace" };
 }
 
 function respond(fields: object): ServerResponse {

@@ -116,7 +116,9 @@ export async function openEtcdSource(
   try {
     const { objects, migration } = await bulk.readState();
     if (migration !== undefined) {
-      throw new Error(`Cannot migrate from the etcd prefix ${bulk.prefix}: a migration into this store is incomplete`);
+      throw new Error(
+        `Cannot migrate from the etcd prefix ${bulk.prefix}: a migration into this store is incomplete. Wait for that migration, or run it again if it was interrupted`,
+      );
     }
     if (objects === 0) {
       throw new Error(`Cannot migrate from etcd: there are no objects under ${bulk.prefix}. Check --etcd-prefix`);

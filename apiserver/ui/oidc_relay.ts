@@ -138,7 +138,9 @@ export class OidcRelay {
     const { status, text } = await this.#send(`${issuerUrl.replace(/\/+$/, "")}/.well-known/openid-configuration`);
     if (status !== 200) throw new Error(`The OIDC issuer returned HTTP ${status}`);
     const document = parseJsonObject(text) ?? {};
-    if (document["issuer"] !== issuerUrl) throw new Error("The OIDC discovery document names a different issuer");
+    if (document["issuer"] !== issuerUrl) {
+      throw new Error("The OIDC discovery document names a different issuer than --oidc-issuer-url");
+    }
     readEndpoint(document, "token_endpoint");
     return document;
   }

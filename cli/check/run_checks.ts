@@ -27,7 +27,7 @@ export interface CheckOptions extends ConnectOptions {
 const SKIPPED: Finding = {
   check: "other checks",
   result: "unknown",
-  message: "version, permissions, roles, Clusters, sources and Notifications need Convoy's API",
+  message: "version, permissions, roles, Clusters, sources and Notifications cannot be checked without Convoy's API",
 };
 
 const STORAGE_FIX = 'Fix the cause that the storage check names, and run "convoy check" again. Convoy needs no restart';

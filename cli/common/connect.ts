@@ -152,7 +152,7 @@ export class SetNameError extends Error {
   constructor(readonly setName: string, readonly members: readonly Release[]) {
     const choices = members.map(({ metadata, spec }) => `${metadata.name} (on ${spec.cluster.name})`);
     super(
-      `"${setName}" is a ReleaseSet, and this needs one cluster. ` +
+      `"${setName}" is a ReleaseSet, and this command needs one cluster. ` +
         (members.length > 0 ? `Name one of its Releases: ${formatNames(choices, 10)}` : "It has no Release yet"),
     );
   }

@@ -118,7 +118,7 @@ export function formatFollowedApplications(
     deployers.Unknown.length > 0 &&
     `The deployer is unknown for: ${list(deployers.Unknown)}.`,
     unpruned.length > 0 &&
-    `With objects that were removed from Git, but not deleted: ${list(unpruned)}.`,
+    `Applications with objects that were removed from Git, but not deleted: ${list(unpruned)}.`,
     withDifferences.length > 0 &&
     `Converted with known differences, which their status lists: ${list(withDifferences)}`,
   ].filter(Boolean).join("\n");

@@ -94,7 +94,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       if (isRolledBack(release)) {
         return [
           step("diff", "show the pending changes"),
-          step("unpin", "only if they need no further fix, deploy them", ` --revision ${next!.renderRef}`),
+          step("unpin", "deploy the changes, but only if they need no further fix", ` --revision ${next!.renderRef}`),
         ];
       }
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];

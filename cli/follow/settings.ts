@@ -62,10 +62,12 @@ export class EntryPoints {
   describe(): string {
     const names = this.#selection.entries.map(({ object }) => getObjectKey(object));
     const { path } = this.request;
-    if (names.length === 0) return `the folder ${path} with default values, because no object on the cluster has it`;
+    if (names.length === 0) {
+      return `the folder ${path} with default values, because no object on the cluster deploys it`;
+    }
     const left = this.#selection.leftovers.map(({ object }) => getObjectKey(object));
     const omitted = left.length > 0
-      ? `. Omitted, because they are stopped and have left Git: ${formatNames(left)}`
+      ? `. Omitted, because they are stopped and were removed from Git: ${formatNames(left)}`
       : "";
     return `${formatNames(names, 3)}${path ? `, for the folder ${path}` : ""}${omitted}`;
   }

@@ -41,7 +41,7 @@ export async function connectAsUser(
     const found = expected && (await ignoreForbidden(client.get(NAMESPACES, { name: "kube-system" })))?.metadata.uid;
     if (!found || found === expected) return { client, close: client.close };
     const subject = targetContext ? `context "${targetContext}"` : targetKubeconfig;
-    throw new Error(`Cannot use ${subject}: it is another cluster than Cluster "${cluster!.metadata.name}"`);
+    throw new Error(`Cannot use ${subject}: it does not point to Cluster "${cluster!.metadata.name}"`);
   } catch (error) {
     client.close();
     throw error;

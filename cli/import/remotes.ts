@@ -41,8 +41,9 @@ export class RemoteChecker {
         if (isPublic(remote.repository) || this.#hasSource(remote)) continue;
         notes.add(
           `create a ${remote.type ? "GitRepository" : "HelmRegistry"} with the URL ` +
-            `${removeCredentials(remote.repository)} and any credentials that it needs. The source references it, ` +
-            "and it is not on a public HTTPS server, so the Release fails with HostNotAllowed until then",
+            `${removeCredentials(remote.repository)} and any credentials that it needs. ` +
+            "The Release's source references this URL, which is not on a public HTTPS server, " +
+            "so the Release fails with HostNotAllowed until then",
         );
       }
     }

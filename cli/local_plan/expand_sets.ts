@@ -78,7 +78,7 @@ async function listMembers(
 ): Promise<OutputObject[] | Gap> {
   const { clusters: { names }, items } = set.spec;
   if (items?.pullRequests || !names) {
-    const input = names ? "the open pull requests" : "another repository together with the labels of clusters";
+    const input = names ? "the open pull requests" : "both another repository and cluster labels";
     return { cause: "Limitation", message: `its applications depend on ${input}` };
   }
   const repository = items?.git && await change.getRepository(`${NAMESPACE}/${items.git.repository}`, side, edited);

@@ -39,7 +39,9 @@ export async function writeManifests(
   for (const [path, text] of files) {
     if (own.includes(path) || (await readOutput(dir, path) ?? text) === text) continue;
     throw new Error(
-      `Cannot write ${join(dir, path)}: it is no output of Convoy. Remove it, or pass another --output-dir`,
+      `Cannot write ${
+        join(dir, path)
+      }: the existing file was edited or not written by Convoy. Remove it, or pass another --output-dir`,
     );
   }
   for (const path of own.filter((path) => !files.has(path))) {

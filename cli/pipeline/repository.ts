@@ -130,7 +130,9 @@ export async function selectSecret(
   const token = Deno.env.get(TOKEN_VARIABLE)?.trim();
   if (live && !live.metadata.labels?.[BOOTSTRAP_LABEL]) {
     if (!named) {
-      throw new Error(`Secret "${name}" was not created by this command: pass --secret with it or a new name`);
+      throw new Error(
+        `Secret "${name}" was not created by this command: pass --secret ${name} to use it, or --secret with a new name`,
+      );
     }
     if (token) report(`warning: ${TOKEN_VARIABLE} is not used, because this command did not create Secret "${name}"`);
     return { secret: live };

@@ -148,7 +148,7 @@ function planSource(
     return planWrite(client, GIT_REPOSITORIES, { metadata, spec: change }, live);
   }
   throw new Error(
-    `GitRepository "${live.metadata.name}" follows another branch. Change it with a commit there. ` +
+    `GitRepository "${live.metadata.name}" follows another branch. To change the branch, commit the change to the branch that it follows now. ` +
       `If that branch was renamed, push your change and run: ${formatPatch(live, change)}`,
   );
 }

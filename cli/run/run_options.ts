@@ -112,7 +112,7 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
   }
   if (flags.aggregated && flags.oidcIssuerUrl && !flags.uiListen) {
     throw new UsageError(
-      "Cannot use --oidc-issuer-url with --aggregated: the host cluster verifies tokens, except those of --ui-listen",
+      "Cannot use --oidc-issuer-url with --aggregated: the host cluster verifies tokens, except those sent to the --ui-listen address",
     );
   }
   if (flags.allowExecPlugins && flags.credentialPlugins) {

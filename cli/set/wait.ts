@@ -120,7 +120,9 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   const held = relevant.filter((release) => !isReachedBySet(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0 && !options.clusters) {
     options.report(
-      `warning: these Releases are held or unreachable, and may not run it: ${formatNames(held, MAX_NAMES)}`,
+      `warning: these Releases are held or unreachable, and may not be running the revision: ${
+        formatNames(held, MAX_NAMES)
+      }`,
     );
   }
   return { set: result.set, summary: summarize(result, step, isUnpinned ? deployed : []) };

@@ -70,7 +70,7 @@ export function addSwitch(program: Command, io: CommandIo): void {
     .addOption(
       new Option(
         "--ignore-restrictions",
-        "let a following root switch applications whose project or ServiceAccount limits Convoy does not enforce, from now on",
+        "from now on, let a following root switch applications even if Convoy does not enforce the limits of their project or ServiceAccount",
       ).conflicts("back"),
     )
     .option(

@@ -23,7 +23,7 @@ export function formatPlan({ action, groups, blockers, gitChanges }: Plan): stri
 export function formatRootPlan({ stages, notes, skipped, blockers, gitChanges }: RootPlan): string {
   const sections = stages.map(({ title, tasks }) => [
     `${title} (${tasks.length}): ${formatTitles(tasks.map(({ title }) => title))}`,
-    ...tasks.length > 1 ? [`  The steps for ${tasks[0]!.title}. Those of the others are in -o yaml:`] : [],
+    ...tasks.length > 1 ? [`  The steps for ${tasks[0]!.title} (-o yaml shows the steps for the others):`] : [],
     ...tasks[0]!.group.steps.map(({ description }, index) => `  ${index + 1}. ${description}`),
   ]);
   const own = stages.flatMap(({ tasks }) => tasks)

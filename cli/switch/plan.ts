@@ -220,7 +220,7 @@ function findObstacle(unit: FollowedUnit, action: Action): string | undefined {
   }
   if (unit.isSet) return `${title} is converted to a ReleaseSet, which cannot be switched.`;
   if (members.length === 0) {
-    return action === "Back" ? undefined : `${title} has no Release. It has left Git, or is not converted yet.`;
+    return action === "Back" ? undefined : `${title} has no Release. It was removed from Git, or is not converted yet.`;
   }
   const isDone = members.every(({ release }) => isObserving(release) === (action === "Back"));
   if (deployers.length > 0 || isDone) return undefined;
@@ -233,7 +233,7 @@ function planUnmatched(release: Release, action: Action): UnitPlan {
   const elsewhere = "If the tool runs on another cluster, pass that cluster with --tool-context.";
   if (action !== "Back" && !isObserving(release)) return { ...EMPTY_PLAN, notes: [`${missing}. ${elsewhere}`] };
   const fix = action === "Back"
-    ? "If its object was removed, create it again at the deployed revision, without automated sync in Argo CD or " +
+    ? "If the tool's object was removed, create it again at the deployed revision, without automated sync in Argo CD or " +
       "suspended in Flux, and run this command again."
     : release.status?.next
     ? "If Helm or no tool deploys them, remove spec.observeOnly yourself."
@@ -247,7 +247,7 @@ function listUnfinished({ deployers }: Unit): string[] {
       readRecord(deployer.object) && members.some(({ release }) => isObserving(release) && !isDormant(release))
     )
     .map(({ deployer: { title } }) =>
-      `An earlier run for ${title} is unfinished, so neither tool may be updating its objects.`
+      `An earlier run for ${title} is unfinished, so it is possible that neither tool updates its objects.`
     );
 }
 

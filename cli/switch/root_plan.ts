@@ -120,9 +120,10 @@ async function planReturn({ planner, root, applications, parents, writer, tool }
   const known = new Set([...applications, ...parents].map(({ title }) => title));
   const left = (await planner.sites.readTool(root)).map(({ deployer }) => deployer)
     .filter(({ title, object }) => !known.has(title) && isRecordedFor(root, object)).map(({ title }) => title);
-  const note = `These have left Git, and stay stopped. Delete them, or Convoy may deploy them if they return to Git: ${
-    left.join(", ")
-  }.`;
+  const note =
+    `These objects were removed from Git, and stay stopped. Delete them, or Convoy may deploy them if they return to Git: ${
+      left.join(", ")
+    }.`;
   return { stages: [stage], ...report(dropped), notes: left.length > 0 ? [note] : [] };
 }
 
@@ -151,7 +152,7 @@ async function planFinish(context: Context): Promise<Partial<RootPlan>> {
       blockers: [
         `${tool} has yet to deploy a recent commit to these applications: ${
           formatNames(busy.map(({ title }) => title), 10)
-        }. When it has, run "convoy switch ${root.metadata.name}", and finish again.`,
+        }. When it has, run "convoy switch ${root.metadata.name}", and then repeat --finish.`,
       ],
     };
   }
@@ -247,7 +248,7 @@ async function planUndo(context: Context): Promise<Partial<RootPlan>> {
     stages: [
       createStage(`Check that ${tool} can resume the parents`, "checked", checks, isChildOf),
       createRootStage(root, "Undo the finish", "recorded", settings.finished ? [recordFinish(context, undefined)] : []),
-      createStage("Stop deploying what the finish took over", "observing", handBacks, () => false),
+      createStage("Stop deploying the applications that --finish took over", "observing", handBacks, () => false),
       createStage("Resume the parents", "resumed", resumes, isChildOf),
     ],
     blockers: [...parts.blockers, ...parts.gitChanges],

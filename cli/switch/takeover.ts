@@ -112,14 +112,14 @@ function* listLostInputs(release: Release): Iterable<string> {
   const { source, history = [] } = release.status ?? {};
   if (activePin(release)) {
     yield `${title} is pinned, and the other tool would deploy its newest source. ` +
-      `Put the pinned version there, and run "convoy unpin ${release.metadata.name}".`;
+      `Put the pinned version in that source, and run "convoy unpin ${release.metadata.name}".`;
   }
   if (
     release.spec.images?.length && source?.images &&
     history.some(({ images }) => !haveSameImages(images, source.images))
   ) {
     yield `${title} has followed ${describeImages(source.images)}, which the other tool's source may lack. ` +
-      "Put those tags there, and remove spec.images.";
+      "Put those tags in that source, and remove spec.images.";
   }
 }
 
@@ -290,7 +290,9 @@ async function findDifference(api: ApiConnection, release: Release, mayDiffer = 
   if (mayDiffer) return undefined;
   const hint = `See "convoy diff ${name}".`;
   if (inSync?.status === "False") {
-    const advice = isBeingDeployed(release, api.clock.now()) ? "Try again when its recent commit is deployed." : hint;
+    const advice = isBeingDeployed(release, api.clock.now())
+      ? "Try again when the other tool has deployed the recent commit."
+      : hint;
     return `${title} differs from its cluster: ${inSync.message}. ${advice}`;
   }
   // Compare only the inventory's objects. If there are none, compare a chart's crds/ too, because they are then the

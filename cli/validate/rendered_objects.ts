@@ -22,7 +22,9 @@ export async function checkRenderedObjects(
       // The validator loads the API server, which most renders do not need.
       validator ??= new (await import("./validator.ts")).Validator(clock);
       for (const { field, message, isUnknown } of await validator.listProblems(object)) {
-        const cause = mayHaveSecrets && !isUnknown ? 'pass the output to "convoy validate -" for the cause' : message;
+        const cause = mayHaveSecrets && !isUnknown
+          ? 'to see the cause, pass the output to "convoy validate -"'
+          : message;
         const parts = [`${describeObject(object)} is invalid`, field, cause];
         problems.push({ file, line, column: 0, message: parts.filter(Boolean).join(": ") });
       }

@@ -24,7 +24,7 @@ export function createMergeCheck(
       (merge === undefined ? await ignoreForbidden(readMerge(client, application, query)) : merge) ?? {};
     return commit && {
       failed: `Commit ${describeCommit({ sha: parseCommit(revision) ?? revision })} is from another branch. ` +
-        `"${application.metadata.name}" follows ${branch}, which got it with ${describeCommit(commit)}. ` +
+        `"${application.metadata.name}" follows ${branch}, which received it in commit ${describeCommit(commit)}. ` +
         `Use --revision ${describeCommit({ sha: commit.sha })}`,
     };
   };

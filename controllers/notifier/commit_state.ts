@@ -295,7 +295,7 @@ function isFinal({ state, watchedUntil = "" }: Commit, now: number): boolean {
 }
 
 function close(commit: Commit): { update?: CommitUpdate; commit?: Commit } {
-  const description = `No longer followed, because ${MAX_EARLIER_COMMITS} later commits are open`;
+  const description = `No longer tracked, because ${MAX_EARLIER_COMMITS} later commits are still being tracked`;
   return commit.state === "Pending"
     ? { commit, update: { commit: { ...commit, state: "Superseded" }, description } }
     : {};

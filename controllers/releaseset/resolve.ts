@@ -21,7 +21,7 @@ export async function resolveNewest(
   const { sources = [] } = set.status ?? {};
   if (listActivePins(set, now).some(({ step }) => hasOtherClusters(set, step, selected))) {
     const message = "spec.strategy.steps has changed since a step was pinned, or has no such step, so the pin may " +
-      "mean other clusters now: revert that change, or run convoy unpin";
+      "now apply to different clusters: revert that change, or run convoy unpin";
     return { reason: "PinOutdated", message };
   }
   const inputs = await cache.inputs.read(deps, set, selected, signal).catch(async (error): Promise<InputWait> => {

@@ -221,7 +221,7 @@ class ToolObjectReconciler {
     const unreadable = (cause: string): Reading => toUnreadable(`${formatOrigin(origin)} cannot be read: ${cause}`);
     if (!root?.spec.render.convert) {
       this.#detach(keyOf(release));
-      return unreadable("no root names the Cluster that runs the tool");
+      return unreadable("no root Release names the Cluster that runs the tool");
     }
     const { cluster } = root.spec.render.convert;
     const { name } = cluster;
@@ -261,7 +261,10 @@ class ToolObjectReconciler {
     const unreadable = (cause: string): Reading => toUnreadable(`its object cannot be read: ${cause}`);
     if (!reader) {
       this.#detach(keyOf(release));
-      return { ...unreadable("it is on a cluster that has no Cluster which the Release may use"), after: RETRY_MS };
+      return {
+        ...unreadable("the Release may not use any Cluster that points to the object's cluster"),
+        after: RETRY_MS,
+      };
     }
     const { name } = reader.spec.cluster;
     try {
@@ -310,7 +313,7 @@ function describeDeniedWatch(cluster: string): string {
 }
 
 function describeDeniedGrant(cluster: string): string {
-  return `the Grant for Cluster ${cluster} does not allow that`;
+  return `the Grant for Cluster ${cluster} does not allow reading it`;
 }
 
 /**

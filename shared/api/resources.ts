@@ -9,7 +9,7 @@ export * from "./metadata_keys.ts";
 export const IN_CLUSTER_APPROVED_BY = "convoy.kumodo.io/in-cluster-approved-by";
 /** The warning for a Cluster whose `spec.inCluster` was set before that needed a permission. */
 export const IN_CLUSTER_UNAPPROVED = "spec.inCluster gives Releases the permissions of Convoy's own ServiceAccount, " +
-  `and no administrator has approved it: annotate the Cluster with ${IN_CLUSTER_APPROVED_BY}=yes, or delete it`;
+  `and no administrator has approved it: annotate the Cluster with ${IN_CLUSTER_APPROVED_BY}=yes, or delete the Cluster`;
 /** Finalizer of Release and Cluster. */
 export const FINALIZER = "convoy.kumodo.io/finalizer";
 

@@ -41,9 +41,9 @@ export const SIGNS = {
   UsesNamespace: "it deploys to the same namespace",
   NamesNamespace: "its files name the namespace",
   ChangedTogether: "one commit changed both",
-  NoHistory: "Convoy has no history that shows whether both changed together",
+  NoHistory: "Convoy has no history that shows whether one commit changed both Releases",
   AboutToRender: "it has yet to render its changes",
-  MayBeData: "a Secret or a custom resource may be data",
+  MayBeData: "a Secret or a custom resource may be data that cannot be restored",
   Unsearchable: "its files cannot be searched",
 };
 

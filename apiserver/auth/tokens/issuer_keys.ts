@@ -53,7 +53,9 @@ export class IssuerKeys {
 
   async #fetch(): Promise<JWK[]> {
     const { issuer, jwks_uri: jwksUri } = await fetchDiscovery(this.issuerUrl, this.request);
-    if (issuer !== this.issuerUrl) throw new Error("The OIDC discovery document names a different issuer");
+    if (issuer !== this.issuerUrl) {
+      throw new Error("The OIDC discovery document names a different issuer than --oidc-issuer-url");
+    }
     if (!isHttpsUrl(jwksUri)) throw new Error("The OIDC discovery document has no https jwks_uri");
     const keys = parseJsonObject(await fetchFromIssuer(jwksUri, this.request))?.keys;
     if (!Array.isArray(keys)) throw new Error("The issuer's key set has no keys");

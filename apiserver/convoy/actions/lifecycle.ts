@@ -57,7 +57,7 @@ export const lifecycle: ActionHandler = {
         if (expected !== undefined && expected !== renderRef) {
           const message = `${action} of Release "${ctx.name}" would use the Render ${
             renderRef ?? "(none)"
-          }, not ${expected}; review it again`;
+          }, not ${expected}; review the action again`;
           throw failure(409, "Conflict", message, { name: ctx.name });
         }
         if (workload !== undefined) requireRestartFinished(release, workload);
@@ -77,6 +77,6 @@ function requireRestartFinished({ metadata: { name }, spec: { lifecycle }, statu
   if (status?.lifecycle?.id === lifecycle.id && status.lifecycle.finishedAt) return;
   const message =
     `Cannot restart ${workload} of Release "${name}": the restart of ${lifecycle.workload ?? "all workloads"} ` +
-    "has not finished; try again when it has, or restart all workloads";
+    "has not finished; wait for it and try again, or restart all workloads";
   throw failure(409, "Conflict", message, { name });
 }

@@ -40,7 +40,7 @@ export const pin: ActionHandler = {
         if (expected !== null && expected !== following) {
           const message = `Unpinning Release "${ctx.name}" would use the Render ${
             following ?? "(none)"
-          }; review it again`;
+          }, not ${expected}; review the change again`;
           throw failure(409, "Conflict", message, { name: ctx.name });
         }
         delete ensureSpec(release)["pin"];
@@ -85,7 +85,7 @@ function confirmFix(release: Release, fix: string): void {
   const next = nextRender(status);
   if (next && next.renderRef !== fix && !matchesRevision(next.revision, fix)) {
     const message = `Cannot unpin Release "${name}" with the fix "${fix}": the pending revision is ${next.revision}; ` +
-      "name that one if it contains the fix";
+      "if it contains the fix, pass it as --revision";
     throw failure(409, "Conflict", message, { name });
   }
   const rollback = findOpenRollback(release);

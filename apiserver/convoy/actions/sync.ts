@@ -61,12 +61,18 @@ function approveRevision(release: JsonObject, revision: string, fetch: boolean, 
   const conflict = (detail: string) =>
     failure(409, "Conflict", `Cannot sync Release "${name}" to ${revision}: ${detail}`, { name });
   if (!needsSync(stored) && !status?.freeze) {
-    throw conflict("it deploys every revision; omit the revision, or set spec.syncPolicy: Manual");
+    throw conflict(
+      "the Release deploys every revision automatically; omit the revision, or set spec.syncPolicy: Manual",
+    );
   }
   const matches = (row: typeof next) => row?.renderRef === revision || matchesRevision(row?.revision, revision);
   const images = describeImages(findUnnamedImages(stored, next?.images));
   if (images && matchesRevision(next!.revision, revision)) {
-    throw conflict(`it does not identify ${images}; review the pending Render ${next!.renderRef} and pass its name`);
+    throw conflict(
+      `the revision does not identify ${images}; review the pending Render ${
+        next!.renderRef
+      } and pass its name as --revision`,
+    );
   }
   // A fetch could only replace the reviewed Render.
   if (matches(next)) return requestSync(release, now, false, { target: next!.renderRef });

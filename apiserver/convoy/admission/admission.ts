@@ -87,8 +87,9 @@ export async function openAdmission(
     const duplicate = entry && index.findDuplicate(entry);
     if (duplicate !== undefined) {
       warnOnSuccess?.(
-        `spec.source: Release "${duplicate}" has the same cluster, source, path and target namespace: ` +
-          "objects that both render remain owned by the first Release until it is deleted. To rename a chart's Release, " +
+        `spec.source: Release "${duplicate}" has the same cluster, source, path and target namespace. ` +
+          "If both render an object, the Release that applied it first owns it until that Release is deleted. " +
+          "To rename a chart's Release, " +
           `keep its spec.render.helm.releaseName ("${duplicate}" if unset), or a second, empty installation is created`,
       );
     }

@@ -25,7 +25,11 @@ export function attributeRequests(
   const before = getObject(old ?? {}, "spec");
   const permissions: Permission[] = [];
   const need = (field: string, subresource: string, verb: string): void =>
-    void permissions.push({ verb, subresource, why: `changing spec.${field} needs the permission of its subresource` });
+    void permissions.push({
+      verb,
+      subresource,
+      why: `changing spec.${field} needs the permission to ${verb} the subresource ${subresource}`,
+    });
 
   /** Keeps the recorded author of an unchanged request. */
   function attribute(value: JsonValue, stored: JsonValue | undefined, onChanged: () => void): JsonValue {

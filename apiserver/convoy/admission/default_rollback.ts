@@ -44,7 +44,8 @@ import { isWell, requireFault } from "../actions/rollback.ts";
 import { setConflict } from "../actions/set_step.ts";
 import type { FreezeDeps } from "./freeze.ts";
 
-const UNRENDERED_MANIFEST = "its parent could not fetch or render the newest commit, which may change its manifest";
+const UNRENDERED_MANIFEST =
+  "its parent could not fetch or render the newest commit, and that commit may change this object's manifest";
 const CAUSES: Record<StoppedChange["cause"], string> = {
   Unrendered: "could not be rendered",
   Failed: "has failed",

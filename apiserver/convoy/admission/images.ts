@@ -54,7 +54,8 @@ function checkPattern(pattern: string, extract: string): Problem[] {
     /^\d+$/.test(group) ? Number(group) <= expression.groupCount() : Object.hasOwn(expression.namedGroups(), group);
   return [...extract.matchAll(/\$(?:\$|\{(\w+)\}|(\w+))/g)].map(([, braced, group = braced]) => [
     "extract",
-    group !== undefined && !exists(group) && `pattern has no group "${group}": write \${NAME} if text follows a name`,
+    group !== undefined && !exists(group) &&
+    `pattern has no group "${group}": if text follows a group's name, write the name as \${NAME}`,
   ]);
 }
 

@@ -41,7 +41,7 @@ export class Quotas {
       source && isSnapshot(source) ? getString(source, "spec", "url") : undefined;
     if (kind !== "GitRepository" || identify(object) === identify(old)) return [];
     const why = `a GitRepository with the annotation ${ORIGINAL_REPOSITORY_ANNOTATION} is exempt from maxSources, ` +
-      "so only a ReleaseSet may create one, convert one or change its URL; create a GitRepository without it";
+      "so only a ReleaseSet may create one, add the annotation or change its URL; create a GitRepository without the annotation";
     return [{ verb: "update", subresource: "status", why }];
   }
 

@@ -26,7 +26,8 @@ export async function ensureInspectKeys(client: KubeClient, namespace: string): 
     if (!keys) throw new Error("it lacks a field; delete it so that Convoy recreates it");
     return keys;
   } catch (error) {
-    const message = `Cannot use Secret ${namespace}/${INSPECT_SECRET} to reach the inspect role`;
+    const message =
+      `Cannot use Secret ${namespace}/${INSPECT_SECRET} to reach Convoy's inspect role, which reads live objects`;
     throw failure(503, "ServiceUnavailable", `${message}: ${(error as Error).message}`);
   }
 }

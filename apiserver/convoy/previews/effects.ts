@@ -128,12 +128,18 @@ export function warnAboutReturns({ warn }: PreviewContext, previews: readonly Ro
   const workloads = collect((preview) => preview.unrestarted);
   if (workloads) {
     warn(
-      `the configuration of these workloads goes back, but their Pods are not restarted: ${workloads}. ` +
-        `To load it, run convoy restart for ${collect(({ name, unrestarted }) => unrestarted && [name])}`,
+      `the configuration of these workloads is rolled back, but their Pods are not restarted: ${workloads}. ` +
+        `To load the configuration, run convoy restart for ${
+          collect(({ name, unrestarted }) => unrestarted && [name])
+        }`,
     );
   }
   const unknown = collect(({ name, renderRef }) => renderRef ? [] : [name]);
-  if (unknown) warn(`these Releases retain no Render of that content, so their objects are not compared: ${unknown}`);
+  if (unknown) {
+    warn(
+      `these Releases have no stored Render of the rollback's target, so their objects are not compared: ${unknown}`,
+    );
+  }
 }
 
 export function describeHiddenSecrets(resource: string): string {

@@ -119,7 +119,7 @@ async function handleAction(
     logger.error("Cannot preview an action", failure, { resource, namespace, name });
   }
   // Hide the error's text: after a read with the server's permissions, it may name what the user may not read.
-  const cause = typeof failure === "string" ? failure : "the server could not read all that it needs";
+  const cause = typeof failure === "string" ? failure : "the server could not read some of the required objects";
   if (failure) warnings.push(`this preview is incomplete, because ${cause}`);
   if (warnings.length > 0) response.headers["warning"] = warningHeader(warnings);
   if (!isDryRun || !isTrue(query.get(PREVIEW))) return response;

@@ -100,8 +100,8 @@ function* listRequestWarnings({ action, body, now }: PreviewContext, release: Re
     yield `release "${name}": ${subject}. To deploy the Render unchanged, run "convoy mutate ${name} --clear${flag}"`;
   }
   if (spec.hub) {
-    yield `Releases and sets that read the same branch as "${name}" do not deploy earlier specs and values from it. ` +
-      "Roll them back too, or revert the commit";
+    yield `Releases and ReleaseSets that read the same branch as "${name}" do not deploy the earlier specs and values ` +
+      "that this restores. Roll them back too, or revert the commit";
   }
   const { expiresAt, renderRef } = spec.pin ?? {};
   if (expiresAt) yield `${NOTE}The pin expires at ${expiresAt}. Release "${name}" then follows its source again`;
@@ -119,12 +119,12 @@ function* listSyncWarnings(release: Release, revision: string): Generator<string
   const { metadata: { name }, spec, status } = release;
   const flag = formatNamespaceFlag(release);
   if (status?.overwrites && !revision) {
-    yield `it changes the objects of a lost hub only with --revision; see "convoy diff ${name}${flag}"`;
+    yield `a sync changes objects that a lost hub deployed only with --revision; see "convoy diff ${name}${flag}"`;
   }
   if (!revision || isRenderName(revision)) return;
   const { helm, substitute } = spec.render;
   if (helm?.valuesRepository || helm?.valuesFrom?.length || substitute?.variablesFrom?.length) {
-    yield `${revision} identifies only one input of the Render, and the others are used as they are now; ` +
+    yield `${revision} identifies only one input of the Render, and the other inputs use their current values; ` +
       `to deploy exactly what you reviewed, use the command that "convoy diff ${name}${flag}" prints`;
   }
   if (status?.next && !helm?.valuesRepository && !matchesRevision(status.next.revision, revision)) {
@@ -187,7 +187,7 @@ async function selectRender(
       (row === next && isUndoneByPin(release)));
   if (isReturn && !holds.some(({ reason }) => reason === "WaitingForSync")) {
     const isPlain = ctx.action === "unpin" && !ctx.query.has("revision");
-    const advice = isPlain ? ". To keep them away, push a fix and name it with --revision" : "";
+    const advice = isPlain ? ". To avoid that, push a fix and name it with --revision" : "";
     warn(`revision ${row.revision} still has the changes that were rolled back, and this deploys them again${advice}`);
   }
   return { row: follows ? row : active ?? row, isHeld: holds.length > 0 };

@@ -252,7 +252,7 @@ function warnAboutMembers(
     if (metadata.deletionTimestamp) return "are being deleted, so they do not change";
     if (spec.suspend || activePin(release, now)) return describe("are paused or pinned");
     if (spec.desiredState !== "Running") return describe("are stopped or retired", 'until "convoy resume"');
-    if (spec.observeOnly) return "only observe, so their clusters do not change";
+    if (spec.observeOnly) return "have spec.observeOnly set, so their clusters do not change";
     const hold = describeClusterHold(ctx, release, cluster);
     if (hold) return describe(hold.replace(/^is on an? (.*)/, "are on $1s").replace(/^reports/, "report"));
     if (!overridesFreeze && (cluster ? readFreeze(cluster, now) : status?.freeze)) {
@@ -286,6 +286,6 @@ async function warnAboutOrder({ client, warn }: PreviewContext, members: readonl
     if (hold) warn(`release "${release.metadata.name}" would keep waiting: ${hold.message}`);
   }
   if (ordered.length > MAX_ORDERED) {
-    warn(`the dependencies are checked for ${MAX_ORDERED} of ${ordered.length} Releases`);
+    warn(`this preview checks the dependencies of only ${MAX_ORDERED} of ${ordered.length} Releases`);
   }
 }

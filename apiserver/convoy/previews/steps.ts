@@ -32,7 +32,7 @@ import type { PreviewContext } from "./context.ts";
 export function* listPinWarnings(set: ReleaseSet, { step, revision, expiresAt }: StepPin): Iterable<string> {
   const { revision: current, ownClusters } = listSteps(set)[step - 1] ?? {};
   if (set.spec.strategy.commits === "Follow") {
-    yield "with spec.strategy.commits: Follow, a pin holds the configuration, and new commits are still deployed";
+    yield "with spec.strategy.commits: Follow, a pin holds only the configuration, so new commits are still deployed";
   }
   if (ownClusters === 0) return;
   const gap = isNewerRevision(set, current, revision) && describeRollbackGap(set, revision);
@@ -56,7 +56,9 @@ export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned 
       : `cluster ${formatNames(clusters)}: not affected by the last change, and not rolled back`;
   }
   if (returned.length === 0) return;
-  yield `cluster ${formatNames(returned)}: already rolled back automatically; roll back again to go further`;
+  yield `cluster ${
+    formatNames(returned)
+  }: already rolled back automatically; roll back again to reach an earlier revision`;
 }
 
 /**
@@ -116,7 +118,7 @@ export function describeTakeover(set: ReleaseSet, step: number, clusters: readon
       (count > objects.length || objects.some(({ release }) => release.startsWith(`${namespace}/${name}-`)));
   });
   if (!used) return undefined;
-  return `Cluster ${used.metadata.name} already has objects of an earlier Release, which this revision lists as ` +
+  return `Cluster ${used.metadata.name} already has objects of an earlier Release, although the diff shows them as ` +
     `added. A Release that would change them waits for "convoy sync --rebuilt${formatNamespaceFlag(set)}"`;
 }
 
@@ -152,7 +154,8 @@ export function* listApprovalWarnings(
   const command = formatApproveCommand(set, step);
   if (body["skip"] || body["waive"]) yield `the clusters of ${title} still need "${command}"`;
   else if (running === revision && nextRevision !== revision) {
-    yield "the step already has this revision, so nothing new is deployed. A later commit, image or Secret waits: " +
+    yield "the step already has this revision, so nothing new is deployed. " +
+      "A later commit, image or Secret change is waiting for approval: " +
       `review it with "${command} --dry-run"`;
   }
 }

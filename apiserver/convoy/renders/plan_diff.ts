@@ -48,10 +48,12 @@ export function createPlanDiffRead(client: () => KubeClient, authorizer: Authori
       const { name, namespace = "" } = plan.metadata;
       const format = negotiateFormat(ctx, ["json", "yaml", "text"]);
       const stored = await getPlanReport(client(), plan).catch((error) => {
-        throw error instanceof RenderStoreError ? notFound(name, "it is no longer stored. Plan again") : error;
+        throw error instanceof RenderStoreError
+          ? notFound(name, "the report is no longer stored. Create a new Plan")
+          : error;
       });
       if (!stored) {
-        throw notFound(name, "it has not finished. Wait until status.result is set", [describeProgress(plan)]);
+        throw notFound(name, "the Plan has not finished. Wait until status.result is set", [describeProgress(plan)]);
       }
       const report = await restrictToUser(stored, authorizer, ctx.user);
       const served: ServedPlanReport = {

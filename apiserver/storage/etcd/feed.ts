@@ -60,7 +60,7 @@ export class EtcdFeed {
   ) {
     this.#probe = new RevisionProbe(connection, space.internalKey("probe"), options.timeoutMs, (revision) => {
       options.logger.error(
-        "Reloading the cache because the etcd revision decreased, so its data was replaced",
+        "Reloading the cache because the etcd revision decreased, which means that etcd's data was replaced",
         undefined,
         { revision },
       );

@@ -76,9 +76,9 @@ export function addApprove(program: Command, io: CommandIo): void {
     .description("Approve one revision for a step of a ReleaseSet, skip a step, waive a check, or approve deletions.")
     .option(
       "--revision <revision>",
-      "commit, version or revision ID to approve (default: the one that is waiting; if several are, a terminal asks)",
+      "commit, version or revision ID to approve (default: the waiting revision; if several are waiting, the command asks on a terminal)",
     )
-    .option("--skip", "let the revision pass the step without evidence; needs --reason")
+    .option("--skip", "let the revision continue to later steps although it has not passed this step; needs --reason")
     .option("--waive <check>", "name of a check that the revision does not have to pass; needs --reason")
     .option(
       "--deletion",

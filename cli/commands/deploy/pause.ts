@@ -73,7 +73,7 @@ export function addPause(program: Command, io: CommandIo): void {
   const unpause = addCommand(program, "unpause", UNPAUSE_HELP)
     .description(
       "Set spec.suspend to false, so that Convoy reconciles an object again. " +
-        "A Release that was deleted or removed from Git during its pause is then uninstalled, so you must name it.",
+        "A Release that was deleted or removed from Git during its pause is then uninstalled. Such a Release must be unpaused by name, not with a selector.",
     );
   addReasonOption(pause);
   addChangeOptions(unpause, {
@@ -133,7 +133,7 @@ async function runUnpause(args: string[], options: Options, io: CommandIo): Prom
         const { client } = connection;
         if (deleted.has(keyOf({ metadata: target }))) {
           throw new Error(
-            "Cannot unpause it with a selector, because its deletion is pending and that would uninstall it. " +
+            "Cannot unpause it with a selector, because its deletion is pending and unpausing would uninstall it. " +
               `To do so, run "convoy unpause ${target.name} -n ${target.namespace}"`,
           );
         }

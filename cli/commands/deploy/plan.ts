@@ -109,13 +109,13 @@ export function addPlan(program: Command, io: CommandIo): void {
     )
     .option(
       "--allow-host <host>",
-      "with --local, a host that only the change names, and that is no public HTTPS server (repeatable)",
+      "with --local, a host added by the change that may receive your credentials and need not be a public HTTPS server (repeatable)",
       collect,
     )
     .option("--output-dir <dir>", "with --local, a folder for the rendered manifests of the affected applications")
     .option(
       "--plugin <name=tool>",
-      "with --local, a plugin of Argo CD that only runs Kustomize or Helm, as NAME=Kustomize or NAME=Helm (repeatable)",
+      "with --local, an Argo CD config management plugin that only runs Kustomize or Helm, as NAME=Kustomize or NAME=Helm (repeatable)",
       collect,
     )
     .option("--kube-version <version>", "with --local, the value of .Capabilities.KubeVersion in charts")
@@ -126,13 +126,16 @@ export function addPlan(program: Command, io: CommandIo): void {
     )
     .option(
       "--exclude <name>",
-      "application that passes the check although it cannot be fetched or rendered, as NAME or NAMESPACE/NAME (repeatable)",
+      "broken application (one that cannot be fetched or rendered) to exclude from the check, as NAME or NAMESPACE/NAME (repeatable)",
       collect,
     )
     .addOption(new Option("-o, --output <format>", "output format").choices(FORMATS).default("text"))
     .option("--summary", "list the changed objects instead of their diffs, in text and Markdown")
     .addOption(
-      new Option("--full", "print repeated changes, version labels, and diffs beyond 256 KiB").conflicts("summary"),
+      new Option(
+        "--full",
+        "also print what is omitted by default: repeated changes, version labels, and diffs beyond 256 KiB",
+      ).conflicts("summary"),
     )
     .option(
       "--check",

@@ -17,7 +17,7 @@ import { type ChangeOptions, sendAction, toWaitOptions } from "../common/change.
 import { type CommandIo, releasePath } from "../common/shared.ts";
 import { diff } from "../inspect/diff.ts";
 
-const REPEAT = "If they wait too, run this command again";
+const REPEAT = "If more Releases report WaitingForSync later, run this command again";
 
 /**
  * Prints what each waiting Release would change, asks for confirmation, and approves exactly the printed Renders.
@@ -44,7 +44,7 @@ export async function syncRebuilt(
     if (later) io.printError(later);
     if (releases.length === 0) {
       const scope = selection.allNamespaces ? "" : ` in namespace "${api.namespace}"`;
-      return io.print(`No Release waits to change the objects of a lost hub${scope}`);
+      return io.print(`No Release waits for a sync after a hub rebuild${scope}`);
     }
     const listing = (await mapLimit(releases, (release) => describeChanges(api, release))).join("\n\n");
     if (options.dryRun) return io.print(listing);

@@ -117,7 +117,7 @@ export class MemberFetcher {
       if (!hasReason(error, "Forbidden")) throw error;
       return `Cannot fetch the sources of its ReleaseSet: ${
         formatError(error)
-      }. --no-fetch reapplies the current revision`;
+      }. To reapply the current revision instead, pass --no-fetch`;
     }
   }
 

@@ -67,22 +67,28 @@ export function addSync(program: Command, io: CommandIo): void {
   addStepOption(addOverrideOption(command), "that --wait waits for")
     .description(
       "Fetch a Release's source and apply it immediately. " +
-        "A ReleaseSet fetches its sources, and without a new revision retries one that was rolled back or failed a check.",
+        "For a ReleaseSet, fetch its sources. If there is no new revision, the set retries a revision that was rolled back or failed a check.",
     )
-    .option("--no-fetch", "reapply the current revision without fetching the source; a ReleaseSet retries a failed one")
+    .option(
+      "--no-fetch",
+      "reapply the current revision without fetching the source; a ReleaseSet retries a failed revision",
+    )
     .option(
       "--revision <revision>",
-      "with syncPolicy Manual, with --override-freeze, after a rollback or on a rebuilt hub, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
+      "Render name, commit, digest or version to approve for deployment. Use it with syncPolicy Manual, with --override-freeze, after a rollback or on a rebuilt hub. Only a Render name, which convoy diff prints, excludes later changes to the values and the spec",
     )
     .option(
       "--confirm-prune",
       "confirm a prune that removes a ReleaseSet or exceeds spec.maxPrune or spec.hub.maxDelete, deleting the objects and their data (PruneBlocked)",
     )
-    .option("--prune-held", "delete the removed objects that another Release may take over, and their data")
+    .option(
+      "--prune-held",
+      "prune the objects that are being kept because another Release may take them over; this deletes their data",
+    )
     .addOption(
       new Option(
         "--rebuilt",
-        "list what each Release that waits to change the objects of a lost hub would change, and deploy that after a confirmation",
+        "after a hub was rebuilt without a backup, list the changes that its Releases are waiting to make, and deploy them after confirmation",
       ).conflicts(["revision", "confirmPrune", "pruneHeld", "step", "output"]),
     )
     .option("-y, --yes", "with --rebuilt, do not ask for confirmation; required without a terminal")
@@ -126,7 +132,7 @@ export function addSync(program: Command, io: CommandIo): void {
             const prefix = isSingleName(selection) ? "" : `${formatTargetTitle(target, selection)}: `;
             if (fetchesNewest && !options.dryRun && !await roots.fetchFor(target)) {
               io.printError(
-                `warning: ${prefix}the repository of its root is not fetched, so its spec may be out of date`,
+                `warning: ${prefix}you lack permission to fetch the repository of its root Release, so this Release's spec may be out of date`,
               );
             }
             const revision = await selectRevision(api.client, target, options);
@@ -195,7 +201,7 @@ export function addSync(program: Command, io: CommandIo): void {
             }).catch((error) => {
               if (requested.spec.hub && requested.spec.source.git) {
                 io.printError(
-                  `note: a sync waits for all children. For only those of your commit, run "convoy wait ${requested.metadata.name} --revision COMMIT"`,
+                  `note: a sync waits for all children. To wait only for the children that your commit changes, run "convoy wait ${requested.metadata.name} --revision COMMIT"`,
                 );
               }
               throw error;

@@ -121,7 +121,7 @@ function evaluateClusterHold(release: Release): Progress<Release> | undefined {
   if (status?.freeze || reason === "Frozen") return { pending: "it still reports the freeze" };
   if (reason === "Retired") return { done: release };
   if (reason !== "Suspended") return undefined;
-  if (!spec.suspend) return { pending: "it still reports the pause of its Cluster" };
+  if (!spec.suspend) return { pending: "it still reports that its Cluster is paused" };
   const isBehind = findPendingRevision(release) !== undefined || release.metadata.annotations?.[SET_NEXT];
   return isBehind ? undefined : { done: release };
 }

@@ -159,7 +159,7 @@ function waitForSets(
         .catch((error) => {
           if (!hasReason(error, "Forbidden")) throw error;
           report(
-            "warning: you may not fetch the sources, so this waits for the last fetched revision; pass --revision",
+            "warning: you lack permission to fetch the sources, so this waits for the last fetched revision. To wait for another, pass --revision",
           );
         });
       return {

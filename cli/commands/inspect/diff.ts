@@ -107,7 +107,7 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
     .argument("<name>", "name of a Release, or releaseset/NAME")
     .option(
       "--from <revision>",
-      "old side: live, applied, latest, previous, next, a Render digest prefix or a revision (default: applied)",
+      "old side: live (objects on the cluster), applied (last fully applied Render), previous (the Render before applied), latest (most recent rollout, even if unfinished; in a ReleaseSet, the newest revision's preview while it waits), next (waiting to roll out), a Render digest prefix or a revision (default: applied)",
     )
     .option(
       "--revision <revision>",

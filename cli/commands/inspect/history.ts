@@ -94,10 +94,14 @@ export function addHistory(program: Command, io: CommandIo): void {
 function describeMissingRollouts(release: Release): string | undefined {
   const { convert } = release.spec.render;
   if (convert) {
-    return `these are conversions; they deploy none of the applications that are left to ${TOOL_NAMES[convert.tool]}`;
+    return `these are conversions of the repository, which deploy none of the applications that ${
+      TOOL_NAMES[convert.tool]
+    } still manages`;
   }
   return isObservedApplication(release)
-    ? `${describeDeployer(release)}. The commits that changed them are listed, but not their deployments`
+    ? `${
+      describeDeployer(release)
+    }. The history lists the commits that changed the objects, but not when they were deployed`
     : undefined;
 }
 

@@ -68,7 +68,7 @@ export function addRender(program: Command, { print, printError, clock }: Comman
   completeNames(addCommand(program, "render", HELP))
     .description(
       "Render a local Helm chart, kustomization or directory of manifests without a server. " +
-        "The output includes hooks but not chart tests, and has the directory's own image tags, not those that a Release follows. Warnings, such as for invalid Convoy objects, and notes about hooks go to standard error. " +
+        "The output includes hooks but not chart tests, and uses the image tags in the directory, not tags that a Release selects from a registry. Warnings, such as for invalid Convoy objects, and notes about hooks go to standard error. " +
         "If the argument is not a directory, print the objects applied for the Release of that name, including Secrets.",
     )
     .argument("<dir|release>", "directory or Release name; release/NAME always selects a Release")
@@ -107,7 +107,7 @@ export function addRender(program: Command, { print, printError, clock }: Comman
     .option("--pgp-key-file <file>", "armored PGP private key for decrypting SOPS files (repeatable)", collect, [])
     .option(
       "--revision <revision>",
-      "Render of the Release to print: applied, latest, previous, next, a commit, a version or a Render name (default: applied)",
+      "Render of the Release to print: applied (last fully applied), previous (the Render before applied), latest (most recent rollout, even if unfinished or failed), next (waiting to roll out), a commit, a version or a Render name (default: applied)",
     )
     .addOption(
       new Option("--show <part>", "part of a chart to print instead of the manifests, with Secret data masked").choices(

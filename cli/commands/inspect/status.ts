@@ -59,7 +59,7 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
     .addOption(
       new Option(
         "--revision <commit>",
-        "commit to locate in each application that it changes, as a hash or, in a Git checkout, a name such as HEAD",
+        "commit whose progress to show for each application that it changes: a hash or, in a Git checkout, a name such as HEAD",
       ).conflicts(["state", "selector"]),
     )
     .option("-o, --output <format>", "output format: table|wide|json|yaml; wide omits nothing", "table")
@@ -81,7 +81,7 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
         const flag = (namespace: string): string =>
           options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
         const warn = (): void =>
-          printError("warning: objects are not shown, because you may not get releaseinventories");
+          printError("warning: objects are not shown, because you lack permission to get releaseinventories");
         const releases = named.filter(({ resource }) => resource === RELEASES).map(({ name }) => name);
         // A bare name usually means a Release. Only if no such Release exists is it checked for other meanings.
         const found = !commit && named.length === 1 && releases[0]?.includes("/") === false

@@ -35,7 +35,7 @@ const ACTIONS = {
   Suspend: "Scale a Release's workloads to zero and suspend its CronJobs. To stop only reconciling, use `convoy pause`",
   Resume: "Undo `convoy suspend` or `convoy retire`. To undo `convoy pause`, use `convoy unpause`",
   Rollback: "Roll a Release back to an earlier Render that has succeeded, and pin it until `convoy unpin`. " +
-    "For a ReleaseSet, roll back one step or all of them. The undone change is held back until you deploy a fix or name one with `convoy unpin --revision`",
+    "For a ReleaseSet, roll back one step or all of them. The undone change is held back until you deploy a fix or name the fixed revision with `convoy unpin --revision`",
   Retire: "Delete a Release's objects from its cluster, but keep the Release and its history",
 } as const;
 
@@ -56,7 +56,7 @@ const HELP: Record<Action, CommandHelp> = {
     summary: "Scale workloads to zero",
     examples: {
       "Stop an application": "convoy suspend web",
-      "Stop the staging applications without a question": "convoy suspend -l env=staging --yes",
+      "Stop the staging applications without confirmation": "convoy suspend -l env=staging --yes",
     },
   },
   Resume: {
@@ -139,7 +139,7 @@ export function addLifecycle(program: Command, io: CommandIo): void {
     addStepOption(command, "to roll back")
       .option(
         "--revision <revision>",
-        "earlier commit, version, image tag or Render name from convoy history that has succeeded (default: the last one)",
+        "commit, version, image tag or Render name of an earlier successful rollout in convoy history (default: the most recent of these rollouts)",
       )
       .option("--for <duration>", "duration after which a ReleaseSet's pin expires, such as 2h (default: no expiry)");
   }

@@ -69,11 +69,11 @@ export function addPin(program: Command, io: CommandIo): void {
   command(
     "pin",
     "Pin a Release to a retained Render, so that it ignores new revisions of its source. " +
-      "A pinned step of a ReleaseSet gets its revision immediately, without earlier steps, approval, checks or windows.",
+      "A pinned step of a ReleaseSet gets its revision immediately, without waiting for earlier steps, approval, checks or windows.",
   )
     .option(
       "--revision <revision>",
-      "commit, version, image tag or Render name from convoy history; for a Release also applied, latest or previous (default: the applied one)",
+      "commit, version, image tag or Render name from convoy history; for a Release also applied (last fully applied Render), previous (the Render before applied) or latest (most recent rollout) (default: the applied revision)",
     )
     .option("--for <duration>", "duration after which the pin expires, such as 30m or 2h (default: no expiry)")
     .action(async (args: string[], options: PinOptions) => {
@@ -94,7 +94,7 @@ export function addPin(program: Command, io: CommandIo): void {
   )
     .option(
       "--revision <revision>",
-      "commit, version or ID of the fix that ends a rollback; it and later revisions pass the usual gates, and older ones are discarded",
+      "commit, version or ID of the fix that ends a rollback; the fix and later revisions must still pass the usual gates, and older revisions are discarded",
     )
     .action(async (args: string[], options: PinOptions) => {
       if (options.revision === "") throw new UsageError("Cannot unpin: the value of --revision is empty");

@@ -102,7 +102,7 @@ async function awaitPinnable(set: ReleaseSet, { api, client, timeoutMs }: SetReq
   return await poll<ReleaseSet>(async (signal) => {
     const current = await rereadSet(client, set, signal);
     return hasUnseenSteps(current)
-      ? { pending: "the controller has not seen the edit of its steps" }
+      ? { pending: "the controller has not yet processed the change to the set's steps" }
       : { done: current };
   }, {
     clock: api.clock,
@@ -168,7 +168,7 @@ export async function fetchRevision(
   if (!later) throw unknownRevision(fetched, text);
   if (acceptsLater) return later;
   throw new Error(
-    `${formatSet(set)} has no revision for "${text}", because a later commit to it has replaced that one. ` +
+    `${formatSet(set)} has no revision for "${text}", because a later commit to the set has replaced that commit. ` +
       `Revision ${
         describeRevision(fetched, later)
       } includes both: to deploy it, repeat the command with --revision ${later}${describeWaitingLimit(fetched)}`,
@@ -297,7 +297,7 @@ async function findHold(
   for (const { metadata } of held) {
     const release = await ignoreNotFound(client.get<Release>(RELEASES, metadata, { signal }));
     if (!release || !isHeldFromSet(readReleaseState(release))) continue;
-    return `Release "${metadata.name}" is held, so it does not get it: see "convoy status ${metadata.name}"`;
+    return `Release "${metadata.name}" is held, so it does not get the pinned revision: see "convoy status ${metadata.name}"`;
   }
   return undefined;
 }

@@ -34,7 +34,7 @@ export function addRun(program: Command, print: Print): void {
     )
     .option(
       "--kubeconfig <file>",
-      "kubeconfig of the API server, or of the host cluster with the apiserver role (default: the pod's ServiceAccount)",
+      "kubeconfig of Convoy's API server or, if this process runs the apiserver role, of the host cluster (default: the pod's ServiceAccount)",
     )
     .option("--data-dir <folder>", "directory for the database, certificates and source artifacts", DEFAULT_DATA_DIR)
     .option(
@@ -44,7 +44,7 @@ export function addRun(program: Command, print: Print): void {
     )
     .addOption(new Option(
       "--inspect-listen <host:port>",
-      "listen address of the inspect role for API servers in other processes (default: a free port on the host of --metrics-listen)",
+      "address at which the inspect role serves live objects and logs to API servers in other processes (default: a free port on the host of --metrics-listen)",
     ).env("CONVOY_INSPECT_LISTEN"))
     .option(
       "--advertise-address <host>",

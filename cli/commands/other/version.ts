@@ -49,6 +49,6 @@ export function rejectVersionFlag(program: Command, args: readonly string[]): vo
   const own = ["--chart-version", "--revision"].find((name) => options.some(({ long }) => long === name));
   const advice = own
     ? `pass ${own} instead`
-    : 'run "convoy pin NAME --revision VERSION" to deploy a version, or "convoy version" to print that of Convoy';
+    : 'run "convoy pin NAME --revision VERSION" to deploy a version, or "convoy version" to print the version of Convoy';
   throw new UsageError(`Cannot use --version with other arguments: ${advice}`);
 }

@@ -37,7 +37,7 @@ interface BootstrapOptions extends FromOptions {
 
 const HELP: CommandHelp = {
   group: "start",
-  summary: "Connect a Git repository, also one of Argo CD or Flux",
+  summary: "Connect a Git repository, or an Argo CD or Flux repository",
   examples: {
     "Set up this checkout, with the access token in $CONVOY_GIT_TOKEN": "convoy bootstrap",
     "Get plans for this checkout of an Argo CD repository": "convoy bootstrap --from argocd --cluster prod",
@@ -61,7 +61,10 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     )
     .argument("[name]", "name of the root Release (default: fleet, or with --from the Cluster's name)")
     .addOption(
-      new Option("--from <tool>", "tool whose repository to follow as it is; needs --cluster").choices([
+      new Option(
+        "--from <tool>",
+        "tool whose existing repository Convoy converts at every commit, without changing it; needs --cluster",
+      ).choices([
         "argocd",
         "flux",
       ])
@@ -69,14 +72,14 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     )
     .option("--git <url>", "URL of a Git repository (default: the remote of this checkout)")
     .option("--write", "write the manifests into this checkout (default without --git)")
-    .option("--no-plans", "set up no plans on pull requests and no commit statuses")
+    .option("--no-plans", "do not set up plans on pull requests or commit statuses")
     .option(
       "--branch <name>",
       "branch to follow (default: the repository's default branch, or with --from the entry point's)",
     )
     .option(
       "--path <dir>",
-      "directory in the Git repository (default: hub when writing, and otherwise its root). With --from, the folder of the entry point (default: found on the cluster)",
+      "directory in the Git repository (default: hub/ when writing the manifests, otherwise the repository's root). With --from, the folder of the entry point (default: found on the cluster)",
     )
     .option("--secret <name>", "Secret with the credentials for the repository")
     .option("--decryption-secret <name>", "Secret with the keys for files that SOPS encrypted")
@@ -88,7 +91,7 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     .addOption(
       new Option(
         "--all-namespaces",
-        "grant access to all Secrets of the hub, by letting the directory manage every namespace",
+        "let the directory manage every namespace, which grants it access to all Secrets of the hub",
       )
         .conflicts("rbac"),
     )
@@ -217,7 +220,11 @@ async function waitAndAdopt(
 
 async function exportObjects(name: string, source: NewSource, options: BootstrapOptions): Promise<string> {
   const { namespace } = options;
-  if (!namespace) throw new UsageError("Cannot export without --namespace NAME, which the objects refer to");
+  if (!namespace) {
+    throw new UsageError(
+      "Cannot export without --namespace NAME, because the exported objects refer to their namespace",
+    );
+  }
   const access = options.rbac ? buildAccess(namespace, options.allNamespaces) : [];
   const root = { namespace, name };
   return serializeManifests([

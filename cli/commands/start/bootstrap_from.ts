@@ -91,7 +91,7 @@ async function readRequest(argument: string | undefined, options: FromOptions): 
   if (!/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(name) || name.length > MAX_NAME) {
     throw new UsageError(
       `Cannot name the root "${name}": use up to ${MAX_NAME} lowercase letters, digits and "-", ` +
-        "because it ends the name of each application",
+        "because it becomes the suffix of each application's name",
     );
   }
   if (options.copySecrets && options.wait === false) {
@@ -99,7 +99,9 @@ async function readRequest(argument: string | undefined, options: FromOptions): 
       "Cannot use --copy-secrets with --no-wait: only the conversion shows which Secrets are needed",
     );
   }
-  if (options.plugin && options.from === "flux") throw new UsageError("Cannot use --plugin with Flux, which has none");
+  if (options.plugin && options.from === "flux") {
+    throw new UsageError("Cannot use --plugin with Flux, which has no config management plugins");
+  }
   const plugins = parsePlugins(options.plugin);
   // This rejects empty flags, and credentials in --git.
   buildSource({ git: "https://host/path", ...options, values: [] }, undefined);
@@ -244,7 +246,7 @@ async function readStoredObjects(client: KubeClient, { metadata, spec }: Release
   const objects = restoreTexts(settings, Object.fromEntries(values));
   if (!hasEntryValue(objects)) return objects;
   throw new Error(
-    `Secret "${key.name}" lacks a value of the entry point, and the cluster has none: restore the Secret`,
+    `Secret "${key.name}" lacks a value of the entry point, and the entry point is no longer on the cluster: restore the Secret`,
   );
 }
 
@@ -292,7 +294,9 @@ function describeReadOnly({ metadata }: Cluster, lacksClusterSecrets: boolean): 
 function warnAboutUnreadable(unreadable: readonly string[], io: CommandIo): void {
   if (unreadable.length === 0) return;
   io.printError(
-    `warning: the conversion may be incomplete, because these may not be read: ${unreadable.join(", ")}. ` +
+    `warning: the conversion may be incomplete, because the credentials lack permission to read: ${
+      unreadable.join(", ")
+    }. ` +
       "Pass other credentials with --target-context",
   );
 }
@@ -318,21 +322,21 @@ async function splitSettings(
   const { settings, values, readable, lacking = [] } = await extractEntryValues(found, live.objects, async () => {
     const files = checkout ?? await cloneRepository(stack, remote, found.revisions.find((name) => name !== "HEAD"));
     if (files) return await readRepository(files, io.clock);
-    const problem = "git cannot clone the repository, so it is not known which values of the entry point are in it";
+    const problem = "git cannot clone the repository, so it is not known which values of the entry point are in Git";
     if (isDeploying) {
       throw new Error(
         `Cannot update Release "${name}", which deploys applications: ${problem}. Run this command in a checkout`,
       );
     }
     io.printError(
-      `warning: ${problem}, and all are hidden. If an application is missing or differs from the cluster, run this command in a checkout`,
+      `warning: ${problem}. All of these values are hidden in a Secret. If an application is missing or differs from the cluster, run this command in a checkout`,
     );
   }, isDeploying);
   // Send an empty list, because a merge patch without the field would keep its old entries.
   if (computed) settings.computed ??= [];
   for (const place of readable) {
     io.printError(
-      `warning: the role view and plans can read ${place}, because a template or a setting needs its value. ` +
+      `warning: ${place} is visible in plans and to users with the role view, because a template or a setting needs its value. ` +
         "If it is a password, move it to a Secret",
     );
   }
@@ -358,7 +362,9 @@ function buildRoot(
   for (const object of convert.objects as JsonObject[]) {
     const fields = getString(object, "metadata", "annotations", REDACTED_FIELDS);
     if (fields) {
-      io.printError(`warning: ${getObjectKey(object)} is stored without what may be credentials: ${fields}`);
+      io.printError(
+        `warning: ${getObjectKey(object)} is stored without these fields, which may contain credentials: ${fields}`,
+      );
     }
   }
   const spec = {
@@ -378,7 +384,11 @@ function buildRoot(
 async function exportObjects(request: Request, options: FromOptions, io: CommandIo): Promise<string> {
   const { namespace, git, secret } = options;
   const { checkout, remote, tool } = request;
-  if (!namespace) throw new UsageError("Cannot export without --namespace NAME, which the objects refer to");
+  if (!namespace) {
+    throw new UsageError(
+      "Cannot export without --namespace NAME, because the exported objects refer to their namespace",
+    );
+  }
   let live = NO_OBJECTS;
   if (options.targetContext || options.targetKubeconfig) {
     const { client, close } = await connectAsUser(options, io.clock);
@@ -400,7 +410,9 @@ async function exportObjects(request: Request, options: FromOptions, io: Command
   const found = entries.buildSettings(url, branch, branch === (head ?? branch));
   const { settings, secret: values } = await splitSettings(found, live, request, namespace, io);
   if (values) {
-    io.printError(`warning: Secret "${values.metadata.name}" has values that are not in Git: encrypt it to commit it`);
+    io.printError(
+      `warning: Secret "${values.metadata.name}" has values that are not in Git: encrypt it before you commit it`,
+    );
   }
   return serializeManifests([
     ...options.rbac ? buildFollowingAccess(namespace).map(({ object }) => object) : [],

@@ -72,7 +72,10 @@ export function addCluster(program: Command, io: CommandIo): void {
         "--kubeconfig, --context and --namespace select where the Cluster is created.",
     )
     .argument("<context...>", "kubeconfig context of each target cluster")
-    .option("--target-kubeconfig <file>", "kubeconfig with that context (default: search kubectl's and Convoy's)")
+    .option(
+      "--target-kubeconfig <file>",
+      "kubeconfig that contains the target's context (default: search the kubeconfigs of kubectl and Convoy)",
+    )
     .option("--name <name>", "name of the Cluster (default: derived from the context)")
     .option("-l, --label <key=value>", "label of the Cluster; repeatable or comma-separated", collect)
     .option("--cluster-role <name>", "ClusterRole to grant (default: cluster-admin, or admin with --target-namespace)")
@@ -87,7 +90,7 @@ export function addCluster(program: Command, io: CommandIo): void {
       "--proxy-url <url>",
       "HTTP or SOCKS5 proxy from Convoy to the target; empty for none (default: the context's)",
     )
-    .option("--replace", "point an existing Cluster to this other cluster, and install its Releases there")
+    .option("--replace", "point an existing Cluster to a different cluster, and install its Releases there")
     .option("--dry-run", "check and print the changes without writing them")
     .option("--timeout <duration>", "time to wait for the token and for the connection check", "1m");
   addConnectOptions(add).action(async (contexts: string[], flags: AddFlags) => {
@@ -157,7 +160,7 @@ async function registerCluster(
   if (isReadOnly) registration.readOnlyContext = context;
   if (isReadOnly && !flags.readOnly) {
     printError(
-      "note: the existing role is read-only, and stays. To let Convoy deploy, pass --cluster-role cluster-admin",
+      "note: the existing role is read-only, and is not changed. To let Convoy deploy, pass --cluster-role cluster-admin",
     );
   }
 
@@ -166,7 +169,7 @@ async function registerCluster(
     printError(
       `note: Cluster ${
         keyOf(duplicate)
-      } points to the same cluster, so "convoy create releaseset" gives each of them its own namespace`,
+      } points to the same cluster, so "convoy create releaseset" gives each of the two Clusters its own target namespace`,
     );
   }
   if (entry["insecure-skip-tls-verify"] || entry.server.startsWith("http:")) {

@@ -38,7 +38,7 @@ interface Removal {
 }
 
 const HELP: CommandHelp = {
-  summary: "Remove a Cluster and the access that add created",
+  summary: "Remove a Cluster and the access that cluster add created",
   examples: {
     "Show what would be deleted on the hub and on the target": "convoy cluster remove prod-eu --dry-run",
     "Remove the Cluster of a cluster that no longer exists": "convoy cluster remove prod-eu --hub-only",
@@ -56,9 +56,12 @@ export function addClusterRemove(cluster: Command, io: CommandIo): void {
       "--target-context <name>",
       "kubeconfig context of the target cluster (default: the one with the Cluster's name or address)",
     )
-    .option("--target-kubeconfig <file>", "kubeconfig with that context (default: search kubectl's and Convoy's)")
+    .option(
+      "--target-kubeconfig <file>",
+      "kubeconfig that contains the target's context (default: search the kubeconfigs of kubectl and Convoy)",
+    )
     .addOption(
-      new Option("--hub-only", "do not contact the target cluster, so that the token stays valid there")
+      new Option("--hub-only", "do not contact the target cluster; Convoy's token stays valid there")
         .conflicts(["targetContext", "targetKubeconfig"]),
     );
   addDeletionOptions(addConnectOptions(command), {

@@ -39,9 +39,9 @@ const HELP: CommandHelp = {
 export function addClusterShards(cluster: Command, { print, clock }: CommandIo): void {
   addConnectOptions(addTargetArguments(addCommand(cluster, "shards", HELP), [CLUSTERS]))
     .description(
-      "Show the controller manager and the observer that hold each Cluster in their Leases. " +
-        "A process without --leader-elect or --sharded holds none. " +
-        'A holder\'s name starts with its pod or host name. One that no longer renews its Lease is marked "(stopped)".',
+      "Show which controller manager and which observer hold each Cluster, according to their Leases. " +
+        "A process without --leader-elect or --sharded holds no Lease. " +
+        'A holder\'s name starts with its pod or host name. A holder that no longer renews its Lease is marked "(stopped)".',
     )
     .addOption(createSystemNamespaceOption())
     .option("-o, --output <format>", "output format: table|json|yaml", "table")

@@ -81,13 +81,13 @@ export function addCreateSet(create: Command, io: CommandIo): void {
     .option("--decryption-secret <name>", "Secret with the keys for files that SOPS encrypted")
     .option(
       "--target-namespace <name>",
-      "namespace for objects that do not specify one (default: the set's name); if Clusters share a cluster, each adds its name",
+      "namespace for objects that do not specify one (default: the set's name); if several Clusters point to the same cluster, each adds its own name to the namespace",
     )
     .option("--no-create-namespace", "do not create the target namespace")
     .option("--service-account <name>", "ServiceAccount to impersonate on the target clusters")
     .option(
       "--soak <duration>",
-      `time for which a cluster must stay healthy before the next (default: ${DEFAULT_SOAK})`,
+      `time for which a cluster must stay healthy before promotion to the next cluster (default: ${DEFAULT_SOAK})`,
     )
     .option("--root <name>", "Release whose directory gets the file (default: the one that reads this repository)")
     .option("--dry-run", "print the files without writing them or checking the chart's repository")

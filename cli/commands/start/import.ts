@@ -45,7 +45,7 @@ export function addImport(program: Command, io: CommandIo): void {
       )
       .option(
         "--kubeconfig <file>",
-        `kubeconfig of the cluster that runs ${tool.title}, read without -f (default: $KUBECONFIG, ~/.kube/config)`,
+        `kubeconfig of the cluster that runs ${tool.title}, used unless you pass -f (default: $KUBECONFIG, ~/.kube/config)`,
       )
       .option("--context <name>", "kubeconfig context to read (default: the current context)")
       .option("-n, --namespace <name>", "namespace of the printed objects (default: none, so kubectl selects it)")

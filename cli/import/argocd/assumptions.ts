@@ -39,7 +39,7 @@ export function reportAssumptions(conversion: Conversion, isLive: boolean): void
   }
   if (specs.some((spec) => getField(spec, "prune"))) {
     conversion.remind(
-      "a Release prunes only when its rollout is healthy, as with PruneLast=true, and protects claims and other data",
+      "a Release prunes only when its rollout is healthy, as with PruneLast=true, and protects PersistentVolumeClaims and other data",
     );
   }
   if (specs.some((spec) => !getField(spec, "prune"))) {

@@ -116,7 +116,7 @@ export class Converter {
         if (this.#results.get(child)?.some((release) => converted.includes(release))) continue;
         this.importer.report.addNote(
           child,
-          "later sync waves do not wait for it, because dependsOn lists no ReleaseSet and no manual, paused or missing Release",
+          "later sync waves do not wait for it, because dependsOn omits ReleaseSets and manual, paused or missing Releases",
         );
       }
       if (converted.length > 0) previous = converted;
@@ -144,7 +144,7 @@ export class Converter {
           const first = this.#discovery.find(entry.object)[0]!;
           if (first !== entry) {
             throw new ConversionError(
-              `${first.location} defines it differently: pass -f the folder of one environment`,
+              `${first.location} defines it differently: pass the folder of one environment with -f`,
             );
           }
           if (entry.caveat) conversion.fields.report("overlay", entry.caveat);

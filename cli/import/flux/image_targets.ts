@@ -73,7 +73,7 @@ function isReplaced({ path, text }: Pick<Use, "path" | "text">): boolean {
 function findContainers({ node }: Use, format: string, policy: Policy, toFormat: Format, tracer: Tracer): Target {
   const name = removeVersion(format);
   if (normalizeImageName(name) !== policy.image) {
-    throw new ConversionError("its policy scans another image than the deployed one");
+    throw new ConversionError("its policy scans an image other than the deployed one");
   }
   const version = format.slice(name.length).replace(`:${policy.selection.tag}@`, ":{tag}@");
   if (!/^(:\{tag\}|(:\{tag\})?@\{digest\})$/.test(version)) {
@@ -83,7 +83,7 @@ function findContainers({ node }: Use, format: string, policy: Policy, toFormat:
   const others = tracer.listObjects(node).flatMap((object) => listStrings(object)).filter(isReplaced)
     .filter(({ text }) => normalizeImageName(removeVersion(text)) === policy.image);
   if (others.some(({ text }) => toFormat(text) !== format)) {
-    throw new ConversionError("another use of the image in the same Release would start to follow it");
+    throw new ConversionError("another use of the image in the same Release would start to follow the policy too");
   }
   return { type: "Containers", name, useDigest: version.includes("@") };
 }
@@ -98,7 +98,7 @@ function findRange({ node, path }: Use, format: string, { image, selection }: Po
       node.cluster.find(node.readReference(chart.at("sourceRef")))?.spec.string("url")?.replace(/\/+$/, "")
     }/${holder.chart}`;
   if (!url?.startsWith("oci://") || normalizeImageName(url.slice("oci://".length)) !== image) {
-    throw new ConversionError("its policy scans another repository than the deployed one");
+    throw new ConversionError("its policy scans a repository other than the deployed one");
   }
   if (format !== "{tag}" || !selection.semver || selection.pattern || (isArtifact && Object.keys(holder).length > 1)) {
     throw new ConversionError("a chart or an artifact can follow only a version range without a filter");

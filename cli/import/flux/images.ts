@@ -55,7 +55,10 @@ export class ImageAutomation {
     }
     for (const node of cluster.nodes.values()) {
       if (!this.tracer.isLost(node)) continue;
-      this.#note(node, "the markers that affect it could not be followed: check its files for updates that will stop");
+      this.#note(
+        node,
+        "the image update markers that affect it could not be traced: check its files for updates that will stop",
+      );
     }
     for (const node of cluster.others.values()) {
       if (!node.kind.startsWith("Image")) continue;
@@ -106,7 +109,9 @@ export class ImageAutomation {
     if (marker.path.length === 0) {
       return this.#note(
         readers[0]!,
-        `the field of a ${marker.tool} marker is unknown, so its updates may stop [${locate(trace)}]`,
+        `the import cannot tell which field a ${marker.tool} marker updates, so its updates may stop [${
+          locate(trace)
+        }]`,
       );
     }
     if (marker.tool !== "Flux") return this.#report(trace);
@@ -119,7 +124,7 @@ export class ImageAutomation {
       const policy = readPolicy(this.cluster, marker.policy!);
       const hasName = marker.part === undefined || marker.part === "name";
       if (hasName && normalizeImageName(removeVersion(marker.value)) !== policy.image) {
-        throw new ConversionError("its policy scans another image than the deployed one");
+        throw new ConversionError("its policy scans an image other than the deployed one");
       }
       // The name never changes.
       if (marker.part === "name") return;
@@ -176,7 +181,7 @@ export class ImageAutomation {
     const isInFluxObject = /\.fluxcd\.io\//.test(String((marker.object as Spec | null)?.apiVersion));
     if (isUnknown && cause) this.#note(readers[0]!, `${isInFluxObject ? lost : kept} [${locate(trace)}]`);
     else if (cause || isInFluxObject) {
-      this.#note(readers[0]!, `a marker does not reach anything that is deployed [${locate(trace)}]`, "Minor");
+      this.#note(readers[0]!, `a marked value is not used by anything that is deployed [${locate(trace)}]`, "Minor");
     }
   }
 

@@ -212,7 +212,11 @@ function convertProvider(node: FluxNode, conversion: Conversion): string {
     part: { suffix: repository ? "token" : isInline ? "address" : type === "Webhook" ? "webhook" : "url", data },
   });
   if (isInline) {
-    spec.drop("secretRef", "its address takes precedence if it has one, and its other keys are not used", "Alerts");
+    spec.drop(
+      "secretRef",
+      "the Secret's address takes precedence if it has one, and its other keys are not used",
+      "Alerts",
+    );
     const key = type === "Webhook" ? ', and a signingKey from "openssl rand -base64 32"' : "";
     conversion.secrets.set(name, `create it with the Provider's address in the key url${key}`);
   }

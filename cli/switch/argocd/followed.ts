@@ -51,7 +51,7 @@ export async function planFollowedStop(
     ...holds.notes ?? [],
     ...parents.map((parent) =>
       `Once it is edited for the switch, ${formatTitle(parent)} ignores changes in Git to automated sync and ` +
-      "finalizers, also of the Applications that stay with Argo CD."
+      "finalizers. This also affects the Applications that stay with Argo CD."
     ),
     ...parents.filter((parent) => !isSet(parent) && !readAutomated(parent)).map((parent) =>
       `${formatTitle(parent)} is synced manually, but Convoy deploys a change to a switched child's spec at once.`
@@ -60,7 +60,9 @@ export async function planFollowedStop(
       `The later sync waves of ${formatTitle(parent)} that stay with Argo CD no longer wait for a switched Application.`
     ),
     ...other
-      ? [`${title} is applied from ${other}. Keep that source from overwriting it, or it may undo the stop.`]
+      ? [
+        `${title} is applied from ${other}. Keep that source from overwriting it, or Argo CD may resume the Application.`,
+      ]
       : [],
   ];
   const blockers = [

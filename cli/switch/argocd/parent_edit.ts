@@ -41,7 +41,7 @@ export function describeParentEdit(
   const [owner] = family.listParents(parent);
   const place = file ?? (owner && (isSet(owner) ? "the cluster" : describeSource(owner)));
   if (!place) {
-    return `${purpose} Run this, and repeat it in any tool that installs that object:\n${
+    return `${purpose} Run this command, and make the same edit in any tool that installs that object:\n${
       formatCommand(parent, additions)
     }`;
   }
@@ -50,7 +50,7 @@ export function describeParentEdit(
     ...path.map((key, depth) => `${"  ".repeat(depth + 1)}${key}:`),
     ...items.map((item) => `${"  ".repeat(path.length + 1)}- ${formatItem(item)}`),
   ]);
-  return `${purpose} Add these entries to ${subject} in ${place}, and wait until Argo CD has synced that:\n` +
+  return `${purpose} Add these entries to ${subject} in ${place}, and wait until Argo CD has synced the change:\n` +
     ["spec:", ...lines].map((line) => `      ${line}`).join("\n");
 }
 

@@ -38,7 +38,7 @@ export async function planResume(
   const title = formatTitle(application);
   const restore = readRestore(application);
   if (application.metadata.deletionTimestamp) {
-    return { blockers: [`${title} is being deleted. Complete that with --finish, and then create it again.`] };
+    return { blockers: [`${title} is being deleted. Complete the deletion with --finish, and then create it again.`] };
   }
   if (!restore && context.releases.every(({ release }) => release.spec.observeOnly)) return {};
   const automated = restore?.automated ?? readAutomated(application);
@@ -55,7 +55,7 @@ export async function planResume(
     notes: [
       automated
         ? `${title} deploys its own source and values, without later changes to the Release. A sync may run its hooks.`
-        : `${title} has no automated sync, so it applies nothing until you sync it or turn that on where it is defined.`,
+        : `${title} has no automated sync, so it applies nothing until you sync it or enable automated sync where it is defined.`,
     ],
     checks: [compare(installation, application, context, restore)],
     steps: restore ? [restoreSettings(installation, application, context, restore)] : [],

@@ -58,7 +58,9 @@ export function planStop(
 ): Part {
   const title = formatTitle(application);
   if (application.metadata.deletionTimestamp) {
-    const fix = isStopped(application) ? "Use --finish to complete that without a cascade." : "Wait until it is gone.";
+    const fix = isStopped(application)
+      ? "Use --finish to complete the deletion without a cascade."
+      : "Wait until it is gone.";
     return { blockers: [`${title} is being deleted. ${fix}`] };
   }
   const blockers = [...listQueuedSync(application), ...listStalledParents(application, waiting)];
@@ -67,7 +69,8 @@ export function planStop(
   if (kargo) blockers.push(`${kargo}.`);
   // A refresh with an invalid destination would make the health Unknown, which can stall a parent.
   const disconnects = waiting.length === 0;
-  const warning = `Do not sync or delete ${title} in Argo CD. For some minutes, Argo CD may still carry that out.`;
+  const warning =
+    `Do not sync or delete ${title} in Argo CD. For some minutes, Argo CD may still carry out a sync or a deletion.`;
   const disable = disableSync(installation, application, context);
   return {
     blockers,
@@ -85,7 +88,7 @@ function* listNotes({ parents }: Installation, application: Application): Iterab
   }
   const tracker = annotations?.["argocd.argoproj.io/tracking-id"]?.split(":")[0];
   if (tracker && !parents.some((parent) => findChildEntry(parent, application))) {
-    yield `${title} was applied by the Application ${tracker}, which is not on this cluster. If that still exists, ` +
+    yield `${title} was applied by the Application ${tracker}, which is not on this cluster. If ${tracker} still exists, ` +
       "first remove automated sync and the resources finalizer in its source.";
   }
 }
@@ -168,7 +171,7 @@ function createUndo(installation: Installation, before: Application, { lease, cl
     await undoStop(client, live, before);
     if (findParentSync) return { done: true };
     findParentSync = watchParentSyncs(installation, before, clock, PARENT_SYNC_MS);
-    return { pending: "a parent may write the stop again" };
+    return { pending: "a sync of a parent may stop the Application again" };
   };
 }
 

@@ -30,7 +30,7 @@ export async function listHarmfulOptions(
       hasSecrets && await mayIgnoreSecrets(client, application))
   ) {
     blockers.push(
-      `${sync} may replace the values of Secrets that it or argocd-cm ignores, such as generated passwords. ` +
+      `${sync} may replace the values of Secrets that the Application or argocd-cm ignores, such as generated passwords. ` +
         "Add RespectIgnoreDifferences=true to its spec.syncPolicy.syncOptions.",
     );
   }

@@ -33,7 +33,7 @@ export async function listHolds(
   const held = [...objects, ...sources].filter((one) => one?.spec?.suspend && !isSuspendedInGit(one));
   return [...new Set(held.map((one) => formatTitle(one!)))].map((title) =>
     `${title} is suspended on the cluster but not in Git, so Convoy would deploy ${
-      title === node.title ? "it" : `what that holds back from ${node.title}`
+      title === node.title ? "it" : `the changes that this suspension holds back from ${node.title}`
     }: resume it first.`
   );
 }

@@ -26,7 +26,7 @@ export function planRemove(flux: Connection, graph: FluxGraph, node: FluxNode, c
     if (type === "child" && !isKept(follower) && isRendered(follower, context)) {
       gitChanges.push(`Remove ${follower.title} from the source of the Release that replaces ${title}.`);
     } else if (type === "dependent" && isKept(follower) && isSwitched(follower)) {
-      blockers.push(`${follower.title} could not go back without ${title}: select its Release too.`);
+      blockers.push(`${follower.title} could not return to Flux without ${title}: select its Release too.`);
     }
   }
   for (const checker of graph.checkers(node).filter((other) => isKept(other) && !other.object.spec.suspend)) {

@@ -129,7 +129,7 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
     const live = await flux.get(node, signal);
     if (root && live.spec.suspend && await hasLeftGit(flux, node, live)) {
       warn(
-        `${node.title} is no longer in Git, so it stays suspended. Delete it, which deletes nothing else, before you add it again`,
+        `${node.title} is no longer in Git, so it stays suspended. Delete it before you add it to Git again. That deletes nothing else`,
       );
       await flux.patch(node, { metadata: { annotations: { [SWITCH_RECORD]: null, [PROBE]: null } } }, signal);
       return { done: true };
@@ -166,7 +166,7 @@ function findStaleDependencies(graph: FluxGraph, node: FluxNode, { selected }: S
       hasExpression && !isParent(node) && isSwitched(leader) && !selected.has(leader.title)
     )
     .map(({ leader }) =>
-      `${node.title} would stall, because its readyExpr reads ${leader.title}, which is switched: return that first or ` +
+      `${node.title} would stall, because its readyExpr reads ${leader.title}, which is switched: return that object to Flux first or ` +
       "in the same command."
     );
 }
@@ -204,7 +204,7 @@ function listNotes(graph: FluxGraph, { title, object, inventory }: FluxNode, con
       (removed.length > 0 ? `. Check ${formatNames(removed.map(formatObjectRef))}.` : "."),
   );
   for (const child of object.spec.kubeConfig ? [] : inventory.filter((e) => isDeployer(e) && !graph.find(e))) {
-    notes.push(`${title} creates ${child.kind} ${child.namespace}/${child.name} again if that is still in Git.`);
+    notes.push(`${title} creates ${child.kind} ${child.namespace}/${child.name} again if that object is still in Git.`);
   }
   return notes;
 }

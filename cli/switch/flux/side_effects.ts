@@ -54,8 +54,8 @@ export function listSideEffects({ objects, forbidden }: Companions, { object }: 
     );
     const type = getString(provider?.spec, "type");
     const what = COMMIT_STATUS_TYPES.includes(type) ? "commit statuses" : "notifications";
-    return `${title} stops sending ${what}${provider ? ` through ${formatTitle(provider)} (${type})` : ""} for what ` +
-      "is switched. Create a Notification in Convoy instead.";
+    return `${title} stops sending ${what}${provider ? ` through ${formatTitle(provider)} (${type})` : ""} for ` +
+      "switched applications. Create a Notification in Convoy instead.";
   });
   const unknown = `You may not list Flux's kinds ${forbidden.join(", ")}. Check yourself what depends on them.`;
   return forbidden.length > 0 ? [...notes, unknown] : notes;

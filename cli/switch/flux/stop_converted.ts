@@ -101,7 +101,7 @@ function keepReady(flux: Connection, node: FluxNode, { lease }: SwitchContext): 
     return flux.client.patch(node.resource, metadata, { type: "merge", body }, options);
   };
   return {
-    description: `Keep what waits for ${node.title} in Flux from stalling`,
+    description: `Report ${node.title} as ready, so that Flux objects that wait for it do not stall`,
     async advance(signal) {
       const live = await flux.get(node, signal);
       const { generation: observedGeneration = 0 } = live.metadata;

@@ -129,7 +129,11 @@ async function describeUncovered(
   return [
     ...edited.length > 0 ? [`${prefix} ${formatNames(edited, MAX_NAMES)}, so their change was not checked`] : [],
     ...readers.length > 0
-      ? [`${prefix} ${formatNames(readers, MAX_NAMES)}, so the change of the folders that they deploy was not checked`]
+      ? [
+        `${prefix} ${
+          formatNames(readers, MAX_NAMES)
+        }, so the change of the folders that those objects deploy was not checked`,
+      ]
       : [],
   ];
 }

@@ -108,7 +108,8 @@ export class EditFinder {
       if (
         object.group === GROUP && (edit.location === view.location || await this.#ownsInHub(source.release, object))
       ) {
-        const message = "Its effect on Releases is unknown, because it is applied through a Cluster. Set spec.hub";
+        const message =
+          "Its effect on Releases is unknown, because it is applied through a Cluster. Set spec.hub on the Release that applies it";
         found.notChecked.push({ cause: "Limitation", object, message });
       }
     }

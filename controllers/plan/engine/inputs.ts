@@ -144,7 +144,7 @@ function findChangedCluster(view: PlanSides, release: Release): Gap | undefined 
   }
   if (!live) return { cause: "Limitation", message: `${title} is new, and a plan does not connect to a new cluster` };
   if (live.spec.suspend && !merged.spec.suspend) {
-    const effect = "so the Release deploys what has been waiting. A plan does not connect to a suspended cluster";
+    const effect = "so the Release deploys its pending changes. A plan does not connect to a suspended cluster";
     return { cause: "Limitation", message: `The change resumes ${title}, ${effect}` };
   }
   const secret = live.spec.kubeconfigSecretRef;

@@ -34,7 +34,7 @@ export function listOrderNotes(change: ReleaseChange, releases: ReleaseLookup): 
   return [
     ...new Set(
       listUnpinnedEdits(change).map((title) =>
-        `The change of ${title} bypasses the steps and approvals of the ReleaseSet, which does not pin clusterNamespace references`
+        `The change of ${title} bypasses the steps and approvals of the ReleaseSet, because its Releases read that object directly from the target cluster (clusterNamespace)`
       ),
     ),
     ...missing.map((name) => `${subject} Release ${name}, which does not exist, so the next rollout waits`),

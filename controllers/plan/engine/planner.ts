@@ -141,7 +141,7 @@ export class Planner {
     if (this.#parents.values().some(({ isTransient }) => isTransient)) {
       report.addProblem(
         "Unavailable",
-        "The children of a parent Release may be missing, because an outage kept it from being checked",
+        "The children of a parent Release may be missing, because an outage prevented the check of that parent",
       );
     }
     for (const [key, problem] of unresolved) {

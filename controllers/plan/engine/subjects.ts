@@ -17,11 +17,12 @@ import { leavesWithOrphaningParent } from "../../../shared/release/changes/conve
 const TWO_WRITERS: Gap = {
   cause: "Failure",
   message:
-    "A ReleaseSet and a parent Release both change it, so the result depends on their order. Remove it from one of them",
+    "A ReleaseSet and a parent Release both change this Release, so the result depends on which one writes last. Remove the Release from one of them",
 };
 const LEAVES_PARENT: Gap = {
   cause: "Limitation",
-  message: "Its parent removes it, and may delete it before the ReleaseSet of another parent adopts it",
+  message:
+    "The change moves this Release from its parent Release to a ReleaseSet. The parent may delete the Release before the ReleaseSet adopts it",
 };
 const BEING_DELETED: Gap = { cause: "Unavailable", message: "It is being deleted. Plan again once that has finished" };
 

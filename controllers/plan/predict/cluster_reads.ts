@@ -165,7 +165,8 @@ function mayLookUp({ files, values = [] }: HelmJob): boolean {
 
 /** Omits the failure's message, which may quote Secret data. */
 function explainFailure({ kind }: RenderFailure): Gap | undefined {
-  const message = "the change adds or removes an API, and the Release cannot be rendered to see whether it reads that";
+  const message =
+    "the change adds or removes an API, and the Release cannot be rendered to see whether it depends on that API";
   return kind === "Invalid" ? undefined : { message, cause: kind === "Unavailable" ? kind : "Limitation" };
 }
 

@@ -45,8 +45,8 @@ export async function explainEntryValueUse(
     job.digest !== baseCharts.get(key)?.digest && explainHiddenEffect(new References(), job, baseCharts.get(key), [])
   );
   if (!isInspected && listExpressions(merged, charts).isSubsetOf(listExpressions(base, baseCharts))) return undefined;
-  return "a template may compute with a value of the entry point that a plan does not read, so the merge may deploy other " +
-    "values or applications, or hold some until convoy bootstrap --from runs again";
+  return "a template may compute with a value of the entry point that a plan does not read. The merge may deploy different " +
+    "values or applications, or hold some applications until you run convoy bootstrap --from again";
 }
 
 /** Returns the render jobs of the parents' charts whose Helm settings contain a reference to a hidden value. */

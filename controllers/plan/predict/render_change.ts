@@ -303,7 +303,7 @@ async function renderMerged(
     }
     return new RenderFailure(
       "Limitation",
-      `the render fails, possibly because Secret data is replaced: ${result.message}`,
+      `the render fails, possibly because a plan replaces Secret data with placeholders: ${result.message}`,
     );
   }
   const empty = checkEmptyRender(release, source, result.shown, base && selectManagedObjects(base.shown).length > 0);

@@ -178,6 +178,6 @@ async function observe(ctx: ReconcileContext, { target, rendered, objects, sourc
 function describeObservation({ spec: { desiredState = "Running" } }: Release, detail = ""): Blocked {
   const pending = desiredState === "Running"
     ? ""
-    : `; spec.desiredState ${desiredState} takes effect when spec.observeOnly is removed, unless you set it to Running`;
+    : `; spec.desiredState ${desiredState} takes effect when spec.observeOnly is removed, unless you first set spec.desiredState to Running`;
   return new Blocked("ObserveOnly", `spec.observeOnly is true, so nothing is applied${detail}${pending}`);
 }

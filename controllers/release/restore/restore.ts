@@ -197,10 +197,12 @@ function describeRemedy(release: Release, { rendered }: DesiredState): string {
   const set = release.metadata.labels?.[RELEASE_SET];
   const inputs = [...new Set(listHubReferences(release.spec).map(({ kind, name }) => `${kind} ${name}`))];
   const spec = set ? `${APPLY_SPEC} of ReleaseSet ${set}` : APPLY_SPEC;
-  const update = inputs.length > 0 ? `${spec} and bring ${formatList(inputs)} up to date if changed since` : spec;
+  const update = inputs.length > 0
+    ? `${spec} and bring ${formatList(inputs)} up to date if changed since the backup`
+    : spec;
   const isOld = hasSpecFromBackup(release) || rendered.renderRef === getRestoreState(release)?.renderRef;
   if (!set || !isOld) return update;
-  return `Convoy changes nothing on this cluster until its step rolls out the next revision. ${update}, ` +
+  return `Convoy changes nothing on this cluster until the ReleaseSet's step rolls out the next revision. ${update}, ` +
     "then let that revision pass the step's gates";
 }
 

@@ -102,7 +102,7 @@ export async function describeReverts(
   const unknown = nameApplied(unreadable);
   if (!unknown) return undefined;
   return {
-    effect: `apply ${unknown}, which Convoy cannot read to compare`,
+    effect: `apply ${unknown}, which Convoy cannot read from the cluster to check for later changes`,
     remedy: "Correct the permissions on the cluster and sync the Release",
   };
 }

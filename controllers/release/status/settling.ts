@@ -46,6 +46,6 @@ function markAction(status: ReleaseStatus, settling: readonly InventoryEntry[]):
   const restarted = settling.filter(({ pods }) => pods!.isRestarted);
   const entry = restarted.find(({ pods }) => pods!.fault) ?? restarted[0];
   if (!entry) return { ...status, lifecycle };
-  const message = `${formatObjectRef(entry)}: ${entry.pods!.fault ?? "its new Pods have yet to stay up"}`;
+  const message = `${formatObjectRef(entry)}: ${entry.pods!.fault ?? "waiting to see whether its new Pods stay up"}`;
   return { ...status, lifecycle: { ...lifecycle, settling: message } };
 }

@@ -83,7 +83,7 @@ export class ServiceProxy {
   /** Returns the Release's identity. Grants are read for each request, so that a revocation takes effect. */
   #authorize({ cluster, release }: CheckTarget, namespace: string): ReturnType<typeof impersonation> {
     if (!release) {
-      throw new CheckError("Cannot run the query: the cluster has no valid Release whose identity it could use");
+      throw new CheckError("Cannot run the query: the cluster has no valid Release whose identity the check could use");
     }
     const { grant, denied } = getClusterAccess(this.deps.listGrants, release, cluster);
     const problem = denied ?? (grant && checkGrantedNamespace(grant, namespace));

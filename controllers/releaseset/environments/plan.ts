@@ -101,7 +101,7 @@ function evaluate({ input }: StepContext, { members, ended, hasClusters }: Fleet
     return names && { reason, message: `${text} ${formatNames(names)}; ${count}${cause ? `. ${cause}` : ""}` };
   };
   const unfinished = describe("Failed", "Cannot roll out") ?? describe("Progressing", "Waiting for") ??
-    describe("RestoreBlocked", "Restored from a backup that would undo later changes of") ??
+    describe("RestoreBlocked", "Restored from a backup. Continuing would undo later changes to") ??
     describe("WaitingForSync", "Waiting for convoy sync of") ??
     describe("ClustersUnreachable", "Cannot reach the clusters of");
   if (unfinished) return unfinished;

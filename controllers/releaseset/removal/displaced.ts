@@ -41,8 +41,8 @@ export function describeDisplaced(groups: ItemRemovalPlan["delete"]): ItemRemova
   const names = groups.flatMap(({ releases }) => releases.map(({ metadata }) => metadata.name));
   if (names.length === 0) return undefined;
   const message =
-    `The revision that its step has returned to does not have ${formatNames(names)}. The set deletes such a ` +
-    "Release only if others take over all its objects. If another Release keeps waiting for a handover, run " +
+    `A step has returned to a revision that does not include ${formatNames(names)}. The set deletes such a ` +
+    "Release only if other Releases take over all its objects. If another Release keeps waiting for a handover, run " +
     `kubectl delete release ${names[0]}, which also deletes the objects that are not taken over`;
   return { reason: "NotInStepRevision", message };
 }

@@ -156,7 +156,7 @@ export class RemovedItems {
     for (const { metadata, spec } of removal.undecided ?? []) {
       if (this.#byCluster.has(spec.cluster.name)) continue;
       const message =
-        `The deletion of ${metadata.name} waits until the new Clusters are reachable, because one may be its cluster under a new name`;
+        `The deletion of ${metadata.name} waits until the new Clusters are reachable, because one of them may be the Release's cluster under a new name`;
       waits.push({ reason: "WaitingForSuccessor", message });
     }
     return { ...result, pending: describeBlocked(removal, this.clusters, plan) ? undefined : summarizeWaits(waits) };

@@ -111,7 +111,7 @@ export async function fetchFile(
     }
   }).catch((error) => {
     if (!(error instanceof SourceFailure) || error.reason !== "HostNotAllowed") throw error;
-    const detail = "it is not a public HTTPS server, or redirects to another that is not; " +
+    const detail = "it is not a public HTTPS server, or it redirects to a server that is not; " +
       "to allow it, create a GitRepository or HelmRegistry whose URL is a prefix of this URL";
     throw new SourceFailure("HostNotAllowed", `Cannot fetch from ${url.host}: ${detail}`);
   });

@@ -17,7 +17,7 @@ const ERROR_PATTERNS: readonly [RegExp, FailureReason, (host: string) => string,
     /host key verification failed|no .*host key is known|remote host identification has changed/i,
     "HostKeyUnknown",
     (host) => `the host key of ${host} does not match known_hosts in the Secret`,
-    "verify the key from ssh-keyscan and add it",
+    "get the key with ssh-keyscan, verify it, and add it to known_hosts",
   ],
   [
     /permission denied \(|could not read (username|password)|authentication failed|terminal prompts disabled|returned error: 40[13]|HTTP 40[13]|access denied|invalid credentials/i,

@@ -26,7 +26,7 @@ export async function resolvePublicAddress(
     return parseAddress(origin + pathname.slice(0, -REFS_PATH.length), { allowFile: false }, "the redirect");
   } catch (error) {
     if (!(error instanceof SourceFailure) || error.reason !== "HostNotAllowed") throw error;
-    const detail = "it is not a public HTTPS server, or redirects to another that is not; " +
+    const detail = "it is not a public HTTPS server, or it redirects to a server that is not; " +
       "create a GitRepository with this URL to allow it";
     throw new SourceFailure("HostNotAllowed", `Cannot fetch from ${address.host}: ${detail}`);
   } finally {

@@ -297,7 +297,7 @@ export class GitSourceReconciler {
     const { metadata: { name }, spec: { interval } } = repository;
     // The user may have pushed the branch since. A root cannot apply the commit that corrects its own source.
     const rename = repository.status?.artifact && repository.metadata.annotations?.[OWNER_ANNOTATION]
-      ? '. If the branch was renamed, push that change of spec.ref to the new one. For the source of a root Release, then run "convoy bootstrap"'
+      ? '. If the branch was renamed, update spec.ref in the manifest and push it to the new branch. If this is the source of a root Release, also run "convoy bootstrap"'
       : "";
     const message = reason === "RefNotFound" && !repository.spec.ref?.commit
       ? `${cause}. The next fetch is within ${interval}. To fetch now, run "convoy sync gitrepo/${name}${

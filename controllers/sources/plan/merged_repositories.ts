@@ -9,7 +9,8 @@ import { getSourceId } from "./catalog.ts";
 import { getCloneUrl } from "./dependencies.ts";
 import { isReady, type PlanFetcher } from "./fetcher.ts";
 
-const OTHER_URL = "has another URL, and receives the merge only if that is the same repository or a mirror";
+const OTHER_URL =
+  "has another URL, so it receives the merge only if that URL points to the same repository or a mirror";
 
 export class MergedRepositories {
   /** @param planned the GitRepository that the Plan names, for which `change` was fetched */

@@ -50,7 +50,7 @@ export async function getRegistryCredentials(
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;
     const subject = `credentials for ${host} from ${command}, as Secret ${values.name} specifies`;
-    const hint = hasStarted ? "; the log of the source role has any error that it printed" : "";
+    const hint = hasStarted ? "; see the log of the source role for the helper's error output" : "";
     throw new SourceFailure("AuthFailed", `Cannot get ${subject}: ${error.message}${hint}`);
   }
 }

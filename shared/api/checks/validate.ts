@@ -53,7 +53,7 @@ function* validateOptions(check: StepCheck, soak: string | undefined): Generator
   } else if (check.interval && samples < GAP_INTERVALS) {
     yield [
       "interval",
-      `must fit ${GAP_INTERVALS} times into the soak of ${soak} after the delay: shorten or remove it`,
+      `must allow ${GAP_INTERVALS} samples in the soak of ${soak} after the delay: shorten or remove the interval`,
     ];
   } else if (check.maxFailures && check.maxFailures >= samples) {
     yield ["maxFailures", `must be less than the ${samples} samples of the soak period: lower it, or shorten interval`];

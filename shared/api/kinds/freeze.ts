@@ -14,12 +14,14 @@ export const freeze = z.object({
 });
 
 export const freezeOverride = z.object({
-  id: requiredText(128).describe("Unique ID of the request. Each ID covers one change."),
+  id: requiredText(128).describe("Unique ID of the request. Each ID lets one change through the freeze."),
   reason: requiredText(4096).describe("Reason for the override."),
   revision: requiredText(1024).optional().describe(
     "The source revision or Render that may be deployed. Defaults to the pinned or newest one at the time of the request.",
   ),
-  generation: int(1).optional().describe("The only generation of the Release that is covered. Set by the API server."),
+  generation: int(1).optional().describe(
+    "The only generation of the Release that the override applies to. Set by the API server.",
+  ),
   by: text(1024).optional().describe("The user who made the request. Set by the API server."),
   at: time().optional().describe("Time of the request. Set by the API server."),
 });
@@ -34,11 +36,11 @@ export const freezeStatus = z.object({
   ),
   override: z.object({
     generation: int(1).describe("The generation that is covered."),
-    request: z.string().optional().describe("Value of the sync-requested-at annotation that is covered."),
-    revision: z.string().optional().describe("The revision that is covered, until its Render is known."),
+    request: z.string().optional().describe("Value of the sync-requested-at annotation that the override applies to."),
+    revision: z.string().optional().describe("The revision that the override allows, until its Render is known."),
     valuesRevision: z.string().optional().describe("Revision of spec.render.helm.valuesRepository."),
     images: imageRevisions,
-    renderRef: z.string().optional().describe("The Render that is covered, in addition to the active one."),
+    renderRef: z.string().optional().describe("The Render that the override allows, in addition to the active one."),
   }).optional().describe("What spec.freezeOverride covers."),
 }).optional().describe("The freeze of the Cluster, while it lasts.");
 

@@ -58,7 +58,7 @@ export const gitRepositorySpec = z.object({
         forbidPattern("[.][.]|//|[ ~^:?*@]|[[]|(/|[.]|[.]lock)$", "must be a full ref such as refs/pull/42/head"),
       ).optional().describe("Any ref by its full name, such as refs/pull/42/head."),
       branchOrTag: z.boolean().optional().describe(
-        "If branch or tag does not exist, uses the tag or the branch of that name, as Argo CD does.",
+        "Falls back to the tag of the same name if the branch does not exist, and vice versa, as Argo CD does.",
       ),
     }),
     oneOf(["branch", "tag", "semver", "commit", "name"], 0),

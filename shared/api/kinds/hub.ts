@@ -13,13 +13,13 @@ export const hub = z.object({
     "ServiceAccount in the Release's namespace to impersonate on Convoy's API server. Changing the Release needs the permission to impersonate it.",
   ),
   scope: z.enum(["Release", "Fleet"]).default("Release").describe(
-    "Release allows only Releases with this one's namespace, Cluster and ServiceAccount, and their sources and inputs. Fleet allows whatever the hub ServiceAccount may write.",
+    "What this Release may apply to the hub. Release allows only Releases with the same namespace, Cluster and ServiceAccount, and their sources and inputs. Fleet allows whatever the hub ServiceAccount may write.",
   ),
   maxDelete: numberOrPercent().optional().describe(
     "Maximum number or percentage of Releases, ReleaseSets, Clusters and hub Namespaces that one rollout may delete or retire without confirmation. Defaults to 0.",
   ),
   excludeFromCheck: atomicList(text(600), 1000).optional().describe(
-    "Applications below this Release that pass the check of a Plan although they cannot be fetched or rendered, as NAME or NAMESPACE/NAME.",
+    "Applications below this Release that do not fail a Plan's check if they cannot be fetched or rendered, as NAME or NAMESPACE/NAME.",
   ),
 }).describe(
   `Applies the objects of Convoy's API group to Convoy's API server. With cluster.name ${HUB_CLUSTER}, all objects go there.`,

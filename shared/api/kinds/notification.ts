@@ -55,7 +55,7 @@ export const notificationSpec = withRules(
       "The transitions to send. The recovery from each selected problem is also sent. Commit statuses ignore this field.",
     ),
     groupWait: duration().default("30s").describe(
-      "A message is sent when no further transition has occurred for this long, or after ten times as long.",
+      "How long to wait for another transition before sending a message. The total wait is at most ten times this value.",
     ),
     commitStatus: commitStatus.optional().describe("Required for the types GitHub, GitLab and Gitea."),
     webhook: z.object({
@@ -81,7 +81,7 @@ export const notificationSpec = withRules(
     message: "webhook is allowed only for the type Webhook",
     ok: ({ type, webhook }) => type === "Webhook" || !webhook,
   },
-).describe("Which transitions of which Releases go where.");
+).describe("The Releases and transitions to report, and where to send them.");
 
 const message = z.object({
   id: z.string().describe("Identifies the message across retries."),
@@ -97,12 +97,12 @@ const message = z.object({
       reason: z.string().describe("Machine-readable reason."),
       message: z.string().describe("Human-readable details."),
       releaseSet: z.string().optional().describe(
-        "Name of the ReleaseSet, if the transition is one of the Release's step.",
+        "Name of the ReleaseSet, if the transition concerns the step that the Release belongs to.",
       ),
       step: int(1).optional().describe("Number of that step."),
       versions: z.string().optional().describe("For an approval, the versions of the step and of the one before it."),
       commits: atomicList(z.string()).optional().describe(
-        "The newest commits that an approval deploys, or the one that has failed.",
+        "The newest commits that an approval deploys, or the commit that has failed.",
       ),
       command: z.string().optional().describe("The command that gives the approval."),
       url: z.string().optional().describe("The page of the web UI, if --ui-url is set."),
@@ -124,7 +124,7 @@ const retry = z.object({
 const post = commit.extend({
   number: int(1).describe("Number of the pull request."),
   type: z.enum(["Comment", "Plan", "Environment", "Queue"]).describe(
-    "The comment, or the status of the plan, the environment or the plan in a merge queue.",
+    "What was posted: the comment, or the commit status of the plan, of the environment, or of the plan in a merge queue.",
   ),
   version: z.string().describe("Identifies the reported Plan or state."),
   digest: z.string().optional().describe("Digest of the comment or status that was sent."),
@@ -148,7 +148,7 @@ const branchCommit = commit.extend({
   ),
   releases: int(0).optional().describe("With applications, the number of Releases that the commit changes."),
   watchedUntil: time().optional().describe(
-    "Time until which a crash turns a success into a failure, even after later commits.",
+    "Time until which a crash can still change the commit's status from success to failure, even after later commits.",
   ),
 });
 

@@ -8,7 +8,9 @@ const imageRevision = z.string().max(2600).regex(/^[^@\s]+:\w[\w.-]*@sha(256|512
 
 export const pinnedInputs = z.object({
   references: text(71, pattern("^sha256-[0-9a-f]+$", "must be the name of a Render: remove the field")).optional()
-    .describe("The Render from which the data of helm.valuesFrom and substitute.variablesFrom in the hub is read."),
+    .describe(
+      "The Render that stores the data of the hub's ConfigMaps and Secrets for helm.valuesFrom and substitute.variablesFrom.",
+    ),
   chart: text(400, pattern("^[^@]+@sha(256|512):[0-9a-f]+$", "must be VERSION@DIGEST, as in status.source.revision"))
     .optional().describe("VERSION@DIGEST of the chart. Ignored if source.chart.version is another version."),
   dependencies: text(64).optional().describe(
@@ -28,7 +30,9 @@ const pinnedArtifact = z.object({
   name: z.string().describe("Name of the source."),
   namespace: z.string().describe("Namespace of the source."),
   artifact: z.string().optional().describe("Name of the chart, or path of the OCI repository."),
-  reference: z.string().optional().describe("The reference of its entry in the registry's status.artifacts."),
+  reference: z.string().optional().describe(
+    "The reference of the artifact's entry in the registry's status.artifacts.",
+  ),
   dependenciesOf: z.object({
     path: z.string().describe("Directory in the artifact."),
     type: render.shape.type,

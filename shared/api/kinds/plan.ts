@@ -30,14 +30,14 @@ export const planSpec = z.object({
     z.object({
       path: text(4096).describe("Path from the root of the repository."),
       content: text(MAX_PLAN_FILES_LENGTH).optional().describe(
-        "The new content in base64. A file without it is deleted. It is emptied when the Plan finishes.",
+        "The file's new content in base64. Omit it to delete the file. This field is emptied when the Plan finishes.",
       ),
       symlink: z.boolean().optional().describe("Whether the content is the target of a symbolic link."),
     }),
     MAX_PLAN_FILES,
   ).optional().describe("Changes that are not pushed, up to 1 MiB. They are added to ref before the merge."),
   exclude: atomicList(text(600), 1000).optional().describe(
-    "Applications that pass the check although they cannot be fetched or rendered, as NAME or NAMESPACE/NAME.",
+    "Applications that do not fail the check if they cannot be fetched or rendered, as NAME or NAMESPACE/NAME.",
   ),
   pullRequest: int(1).optional().describe("Number of the pull request. Only Convoy can set it."),
   requester: z.object({

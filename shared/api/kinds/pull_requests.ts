@@ -44,7 +44,9 @@ const pullRequest = z.object({
 
 const removedPullRequest = z.object({
   number: number(),
-  reason: z.enum(["Closed", "Unlabeled", "Retargeted", "Expired"]).describe("What a read of the pull request showed."),
+  reason: z.enum(["Closed", "Unlabeled", "Retargeted", "Expired"]).describe(
+    "Why the pull request is no longer listed.",
+  ),
 });
 
 export const pullRequestsStatus = z.object({

@@ -92,7 +92,7 @@ export const releaseSpec = z.object({
   ),
   prune: z.boolean().default(true).describe("Deletes objects that were removed from the render."),
   pruneHandover: z.enum(["Wait", "None"]).default("Wait").describe(
-    "Wait delays pruning an object until other Releases of the same source have had the chance to take it over.",
+    "With Wait, an object is pruned only after other Releases of the same source have had the chance to take it over.",
   ),
   maxPrune: numberOrPercent().optional().describe(
     "Maximum number or percentage of objects that one rollout may prune. A larger prune must be confirmed with POST …/sync and prune: confirm.",
@@ -131,7 +131,7 @@ export const releaseSpec = z.object({
   ),
   lifecycle: lifecycle.optional().describe("The most recently requested lifecycle action. Set by POST …/lifecycle."),
   freezeOverride: freezeOverride.optional().describe(
-    "Lets the change that is written with it pass a freeze of the Cluster. Setting it needs the permission to use clusters/freeze-override.",
+    "Lets the change in the same update deploy while the Cluster is frozen. Setting this field needs the permission to use clusters/freeze-override.",
   ),
 }).describe("Desired state of the Release.");
 

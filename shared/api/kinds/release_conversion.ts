@@ -10,7 +10,7 @@ const tool = z.enum(["ArgoCD", "Flux"]);
 const objectKey = () => text(600);
 
 export const convert = z.object({
-  tool: tool.describe("The tool whose objects the repository has."),
+  tool: tool.describe("The GitOps tool that the repository is written for."),
   cluster: z.object({
     name: objectName().describe("Name of the Cluster."),
     namespace: label().optional().describe("Namespace of the Cluster, by default that of the Release."),
@@ -20,7 +20,7 @@ export const convert = z.object({
     "The names under which the tool's objects refer to the followed branch, such as main and HEAD.",
   ),
   objects: atomicList(anyObject(), 2000).describe(
-    "What the tool gets from outside the repository: its first Application or Kustomization, and its settings. They contain no credentials.",
+    "The objects that the tool gets from outside the repository: its first Application or Kustomization, and its settings. They contain no credentials.",
   ),
   computed: atomicList(
     z.object({
@@ -46,7 +46,7 @@ export const convert = z.object({
       "The objects that stay with the tool, as KIND NAMESPACE/NAME.",
     ),
   }).optional().describe(
-    "Says that the tool's parents are stopped, so that Convoy also deploys their own objects and new applications. Set by convoy switch --finish.",
+    "Records that the tool's parent Applications or Kustomizations are stopped. Convoy then also deploys their own objects and new applications. Set by convoy switch --finish.",
   ),
   ignoreRestrictions: z.boolean().optional().describe(
     "Lets applications be switched although Convoy does not enforce the limits that the tool sets for them.",
@@ -65,7 +65,7 @@ export const argocd = z.object({
     "Name of the Application, as NAMESPACE_NAME outside Argo CD's namespace. It selects .argocd-source-NAME.yaml.",
   ),
   runAllHooks: z.boolean().optional().describe(
-    "Runs the Jobs and Pods among a chart's install and upgrade hooks in both kinds of rollout, as Argo CD does. Hooks of other kinds always do.",
+    "Runs a chart's install and upgrade hooks on both installs and upgrades, as Argo CD does. It affects only Jobs and Pods, because other hooks always run on both.",
   ),
   hasValuesObject: z.boolean().optional().describe(
     "Whether helm.values comes from valuesObject, which an override file merges into instead of replacing it.",
@@ -100,7 +100,7 @@ export const convertedFrom = z.object({
     "The objects that apply or generate it, as KIND NAMESPACE/NAME, starting with the closest.",
   ),
   keptWithout: atomicList(objectKey(), CONVERTED_LIMITS.parents).optional().describe(
-    "The parents whose removal from Git leaves the objects on the cluster, whatever deletionPolicy says.",
+    "If one of these parents is removed from Git, the Release's objects stay on the cluster, regardless of deletionPolicy.",
   ),
   blockers: atomicList(
     z.object({
@@ -131,9 +131,11 @@ export const convertedFrom = z.object({
     parentFile: text(CONVERTED_LIMITS.text).optional().describe("The file that defines the closest parent."),
     automated: anyObject().optional().describe("The settings of automated sync, if it is on."),
     finalizers: atomicList(text(253), 10).optional().describe("The finalizers that make a deletion cascade."),
-  }).optional().describe("What Git says about an Application, for convoy switch and its way back."),
+  }).optional().describe(
+    "The Application's settings in Git, which convoy switch needs to switch it and to undo the switch.",
+  ),
   lapsedSwitch: time().optional().describe(
-    "The time of a switch that no longer counts, because the Application was no longer stopped when it returned to Git.",
+    "Time of a switch that is no longer in effect. The Application was added back to Git, and was no longer stopped at that time.",
   ),
   differences: atomicList(text(CONVERTED_LIMITS.text), CONVERTED_LIMITS.differences).optional().describe(
     "Where the Release renders or behaves differently from the tool.",
@@ -154,7 +156,7 @@ export const convertedFrom = z.object({
     "Why the object cannot be converted. The rest of the spec is that of its last conversion, and no new revision is rendered.",
   ),
   inputs: text(64).optional().describe(
-    "With error, a digest of the object and of its files. A commit that edits them thereby changes this Release.",
+    "If error is set, a digest of the object and its files, so that a commit that edits them changes this Release.",
   ),
 }).describe("The Argo CD or Flux object that the Release stands for. Set by a root with render.convert.");
 

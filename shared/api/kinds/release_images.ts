@@ -29,7 +29,7 @@ const image = withRules(
     extract: nonEmpty(128).optional().describe(
       "The part of a matching tag that is compared, such as $1 or $timestamp. Defaults to the whole tag.",
     ),
-    descending: z.boolean().optional().describe("For order: reverses it, which selects the lowest tag."),
+    descending: z.boolean().optional().describe("Reverses order, so that the lowest tag is selected."),
     replaces: nonEmpty(512).optional().describe(
       "Image name in the manifests, without a tag. Defaults to the name of the followed image, unless assign is set.",
     ),

@@ -13,7 +13,7 @@ const pods = z.object({
     "Untested until the Pods of the template are ready, then Settling until they have stayed up for 30 seconds.",
   ),
   startedBy: z.string().optional().describe(
-    "The Render whose rollout started the Pods, while a fault fails that rollout.",
+    "The Render whose rollout started the Pods. Set as long as a fault would fail that rollout.",
   ),
   isEdited: z.boolean().optional().describe(
     "Whether the template changed after the unfinished rollout had applied it.",
@@ -31,11 +31,13 @@ const pods = z.object({
     "Time on the cluster's clock when all Pods were ready. Earlier restarts do not count.",
   ),
   fault: z.string().optional().describe(
-    "A crash, a restart or a Pod that was not ready in time. It is removed once the Pods have stayed up again.",
+    "A crash, a restart or a Pod that was not ready in time. This field is cleared once the Pods have stayed up again.",
   ),
-  restart: z.string().optional().describe("An exit that is no fault so far. The Pods must stay up again after it."),
+  restart: z.string().optional().describe(
+    "A container exit that does not count as a fault yet. The Pods must stay up again after it.",
+  ),
   endsItself: z.boolean().optional().describe(
-    "Whether the Pods of an accepted version end themselves within ten minutes. Those of a new one then may too.",
+    "Whether the Pods of an accepted version exit by themselves within ten minutes. If so, the Pods of a new version may exit too.",
   ),
   isDown: z.boolean().optional().describe("Whether no Pod is ready. That time does not count toward a soak period."),
   revision: z.string().optional().describe("The revision of the ReleaseSet that led to the assessed Render."),
@@ -44,7 +46,9 @@ const pods = z.object({
     failingPods: int().optional().describe("Number of Pods that were down or in a crash loop before then."),
     restarts: z.boolean().optional().describe("Whether its containers crashed every few minutes before then."),
     problem: z.string().optional().describe("The last problem that was not counted against the revision."),
-  }).optional().describe("Set if the revision has not changed the workload, which then counts only if it gets worse."),
+  }).optional().describe(
+    "Set if the revision has not changed the workload. Its health then counts against the revision only if it gets worse.",
+  ),
   isTolerated: z.boolean().optional().describe("The workload is not healthy, but no worse than before the rollout."),
   runs: z.object({
     result: z.enum(["Succeeded", "Failed"]).optional().describe(
@@ -61,10 +65,12 @@ const pods = z.object({
   }).optional().describe("The results of a CronJob's runs."),
   analysis: z.object({
     spec: z.string().optional().describe("The Canary's status.lastAppliedSpec."),
-    result: z.string().describe("Its phase, and since when it has had that phase."),
+    result: z.string().describe("The Canary's phase, and the time when it entered that phase."),
     promoted: z.string().optional().describe("Digest of the template that Flagger has promoted."),
     isReturn: z.boolean().optional().describe("Whether the workload has returned to that template since the result."),
-  }).optional().describe("What a Flagger Canary last reported. In the phase Untested, that was before the change."),
+  }).optional().describe(
+    "The last result of a Flagger Canary. While pods.phase is Untested, the result predates the change.",
+  ),
   isRoutine: z.boolean().optional().describe(
     "The workload is not healthy, but no Pod has a fault, as during a scale-up.",
   ),
@@ -94,7 +100,9 @@ const entry = z.object({
   removedSet: z.string().optional().describe(
     "For a Release that a parent prunes without having applied it, the name of the removed ReleaseSet that it belonged to.",
   ),
-  keepsObjects: z.boolean().optional().describe("Whether the objects of such a Release stay on their cluster."),
+  keepsObjects: z.boolean().optional().describe(
+    "For a Release that a parent prunes without having applied it, whether its objects stay on their cluster.",
+  ),
   state: z.enum(healthStates).optional().describe("Health of the object."),
   message: z.string().optional().describe("Explanation of the health state."),
   cause: z.string().optional().describe("Why the Pods of an unhealthy workload are failing. The message includes it."),
@@ -103,7 +111,7 @@ const entry = z.object({
     "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
   ),
   isPromoting: z.boolean().optional().describe(
-    "Whether the object holds later waves while a ReleaseSet runs its steps, Flagger or Argo Rollouts waits on purpose, or a lost node blocks its update.",
+    "Whether later waves wait because the object is a ReleaseSet that runs its steps, Flagger or Argo Rollouts delays it on purpose, or a lost node blocks its update.",
   ),
   isTimed: z.boolean().optional().describe("Whether the wait of Flagger or Argo Rollouts ends without a user."),
   promotedAt: time().optional().describe("When isPromoting last ended. The rollout's timeouts count from then."),
@@ -112,7 +120,7 @@ const entry = z.object({
     generation: z.number().describe("Generation of the object."),
   }).optional().describe("The version of the object that was last Healthy. It distinguishes an outage from an update."),
   pods: pods.optional().describe(
-    "What the health loop knows about the Pods of a workload. For a ReleaseSet, it also follows CronJobs and custom objects.",
+    "The observed state of a workload's Pods. In a ReleaseSet's Releases, it is also set for CronJobs and custom objects.",
   ),
   recovery: z.object({
     time: time().describe("Time when the problem ended."),
@@ -136,7 +144,7 @@ const entry = z.object({
     ),
     template: z.string().optional().describe("Digest of the live Pod template that was compared, as in pods.template."),
     verifiedSettings: z.string().optional().describe(
-      "Digest of the settings with which a watched object was found to match. Only then may a rollout skip the object.",
+      "Digest of the settings under which the watched object matched its manifest. A rollout can skip applying the object only if this is set.",
     ),
     checkedRenderRef: z.string().optional().describe("The Render that the live object was compared with."),
   }).optional().describe("Result of the last drift check."),

@@ -108,7 +108,7 @@ export const render = withRules(
       "Glob patterns of the plain manifests and subdirectories to skip. They take precedence over include.",
     ),
     ignore: atomicList(text(1024), 500).optional().describe(
-      "Rules in the syntax of .gitignore, relative to the root of the source. Every renderer takes the matching files to be absent.",
+      "Rules in the syntax of .gitignore, relative to the root of the source. All renderers treat the matching files as absent.",
     ),
     recurse: z.boolean().optional().describe(
       "Whether plain manifests in subdirectories are read. Defaults to true. Has no effect on a chart or a kustomization.",
@@ -153,7 +153,7 @@ export const render = withRules(
         "Runs the chart's test hooks in each rollout, once it is healthy. A failed test fails the rollout.",
       ),
       expectsNewVersion: z.boolean().optional().describe(
-        "Warns while the chart's files have changed without a new version, which Flux would not deploy.",
+        "Warns if the chart's files have changed but its version has not. Flux would not deploy such a change.",
       ),
       keepGenerated: z.boolean().optional().describe(
         "Which generated values an upgrade keeps: all if true, and none if false. " +
@@ -264,7 +264,7 @@ export const render = withRules(
       "Moves every namespaced object to targetNamespace, even if its manifest specifies another namespace.",
     ),
     restartOnConfigChange: z.boolean().optional().describe(
-      "Which workloads restart when a rollout changes their data in a ConfigMap or Secret. Unset: those that read it only at their start, as with env or subPath, except in an application converted from Argo CD or Flux. True: also those that mount it as a directory. False: none.",
+      "Which workloads restart when a rollout changes their data in a ConfigMap or Secret. If unset, workloads that read the data only at startup (env or subPath) restart, except in an application converted from Argo CD or Flux. If true, workloads that mount it as a directory restart too. If false, none restart.",
     ),
     commonLabels: z.record(z.string(), labelValue()).meta({ maxProperties: 100 }).optional().describe(
       "Labels added to every object.",

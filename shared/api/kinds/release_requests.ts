@@ -28,7 +28,7 @@ export const pin = withRules(
       "A source revision listed in status.renders.",
     ),
     rollback: z.boolean().optional().describe(
-      "Set by a rollback. The Renders that it undoes stay away after the pin has ended, until a fix is named or deployed.",
+      "Set by a rollback. The rolled-back Renders stay blocked after the pin ends, until a fix is named or deployed.",
     ),
     reason: reason(),
     expiresAt: expiresAt(),

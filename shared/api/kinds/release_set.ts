@@ -149,7 +149,7 @@ const pin = withRules(
     step: stepNumber("Number of the pinned step, starting at 1."),
     revision: text(64).describe("A revision listed in status.revisions."),
     rollbackTo: int(0).optional().describe(
-      "Set by a rollback. Each cluster gets the content that had passed on it at this sequence number, or else revision.",
+      "Set by a rollback. Each cluster returns to the content that had passed on it at this sequence number. A cluster without such content gets the pin's revision.",
     ),
     reason: text(1024).optional().describe("Free-text reason for the pin."),
     expiresAt: time().optional().describe("Expiry time. By default there is none."),

@@ -35,10 +35,10 @@ const revision = z.object({
   createdAt: time().describe("Time when the controller first saw the revision."),
   sequence: int(0).optional().describe("Increases with each new revision, including a revert."),
   withdrawn: z.boolean().optional().describe(
-    "Whether a failure, drift or a pin in one step keeps it from the later ones.",
+    "Whether a failure, drift or a pin in one step keeps the revision from reaching later steps.",
   ),
   discarded: z.boolean().optional().describe(
-    "Whether the steps were edited since, or the parent could not render it. Only a pin or rollback deploys it.",
+    "Whether the revision was discarded because the steps were edited or the parent could not render it. Only a pin or rollback deploys it.",
   ),
   renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
   sources: atomicList(committedSource).optional().describe(
@@ -51,10 +51,10 @@ const revision = z.object({
     createdAt: time().describe("Time when the controller first saw it."),
     sources: atomicList(committedSource).describe("The sources that named it then."),
   }).optional().describe(
-    "Set if a revert repeated the revision while it was retained. Its Releases report these sources.",
+    "Set if a revert recreated this revision while it was still retained. Its Releases report these original sources.",
   ),
   equalSourceRevisions: atomicList(z.string()).optional().describe(
-    "The last 10 later source revisions that changed none of its inputs.",
+    "The last 10 newer source revisions that changed none of this revision's inputs.",
   ),
   change: z.object({
     id: int(0).describe("Identifies the change among those of the ReleaseSet."),
@@ -65,7 +65,7 @@ const revision = z.object({
     "Whether a step passed it although a reachable cluster had failed, could not be updated or was skipped.",
   ),
   heldStep: int(1).optional().describe(
-    "The step before which it last waited for an approval, a window or a freeze. Omitted once that wait has ended.",
+    "The step at which the revision last waited for an approval, a window or a freeze. Omitted once that wait has ended.",
   ),
   stepDigests: z.record(z.string(), z.string()).optional().describe(
     "For each step with an approval, a digest of the Releases that it lets through. An approval covers revisions with an equal digest.",
@@ -102,7 +102,9 @@ const step = z.object({
   nextRevision: z.string().optional().describe("A revision that has passed the earlier steps and waits for this one."),
   queuedRevision: z.string().optional().describe("A newer revision that waits for the step's running rollout."),
   passedRevision: z.string().optional().describe("The last revision that passed the step and was not withdrawn."),
-  previousRevision: z.string().optional().describe("The different revision that passed the step before that."),
+  previousRevision: z.string().optional().describe(
+    "The revision that passed the step before passedRevision, and differs from it.",
+  ),
   failedRevision: z.string().optional().describe("The revision that was rolled back. Only a sync tries it again."),
   retrying: z.boolean().optional().describe("Whether a sync has asked to try failedRevision again."),
   approvedRevision: z.string().optional().describe("The last revision that the step started with an approval."),
@@ -114,7 +116,7 @@ const step = z.object({
   ),
   acceptedFix: z.string().optional().describe("The entry of spec.fixes that has taken effect, as REVISION/TIME."),
   repeatsRollback: z.record(z.string(), z.boolean()).optional().describe(
-    "Until a rollback's fix is named or deployed, whether the newest and the next revision still have what was rolled back.",
+    "Whether the newest and the next revision still contain the rolled-back changes. Set until a fix is named or deployed.",
   ),
   withheld: z.object({
     revision: z.string().describe("The revision."),
@@ -123,13 +125,13 @@ const step = z.object({
     ),
   }).optional().describe("A revision that has passed the earlier steps, but that the step does not start by itself."),
   tolerated: z.string().optional().describe(
-    "Failures on the step's clusters that stop nothing, such as that of a CronJob which was already failing.",
+    "Failures on the step's clusters that do not stop the rollout, such as a CronJob that was already failing.",
   ),
   lacksSecrets: atomicList(z.string()).optional().describe(
     "While the step is pinned or rolled back, the first 20 Secrets that have another value in the newest revision.",
   ),
   failedClusters: atomicList(z.string()).optional().describe(
-    "The first 20 clusters on which the revision failed and has not recovered. Holding one does not remove it.",
+    "The first 20 clusters on which the revision failed and has not recovered. A cluster stays listed even if its Release is held.",
   ),
   soak: z.object({
     startedAt: time().describe("Time when the soak period started."),
@@ -144,10 +146,14 @@ const step = z.object({
   deployed: z.object({
     clusters: int(1).describe("Number of the step's own clusters that have or get a Release."),
     revisions: atomicList(z.object({
-      revision: z.string().optional().describe("The revision. It is unset for all that are unknown or not listed."),
+      revision: z.string().optional().describe(
+        "The revision. Unset in the entry that counts all unknown or unlisted revisions.",
+      ),
       clusters: int(0).describe("Number of clusters whose Releases have started or finished its rollout."),
     })).describe("The step's revision, up to three others, and the rest."),
-  }).optional().describe("What the step's clusters have. Set while some of them lack its revision."),
+  }).optional().describe(
+    "The revisions on the step's clusters. Set while some clusters do not have the step's revision.",
+  ),
   pending: z.object({
     revision: z.string().describe("The revision that the step's clusters get next."),
     updates: int(0).describe("Number of existing Releases that it changes."),
@@ -179,7 +185,7 @@ const historyEntry = z.object({
   name: z.string().optional().describe("Display name of the step at that time."),
   revision: z.string().describe("The revision that the step deployed."),
   sources: atomicList(committedSource).optional().describe(
-    "The sources that the revision had then. It is set only if a revert has given the revision other ones since.",
+    "The revision's sources at that time. Set only if a revert has since changed the revision's sources.",
   ),
   madeBy: committedSource.omit({ artifact: true, reference: true, changedBy: true }).optional().describe(
     "The commit that names the version of the step's Releases. Set if the revision's own commit changed only other steps.",
@@ -188,14 +194,14 @@ const historyEntry = z.object({
     "The chart and the first images, without their registries, that one of the step's Releases had with this revision.",
   ),
   otherRevisions: z.record(z.string(), z.string()).optional().describe(
-    "For a rollback, the first 10 clusters that got another revision, because that one had passed on them last.",
+    "For a rollback, the first 10 clusters that returned to a different revision: the last one that had passed on each.",
   ),
   omittedClusters: int(1).optional().describe("Number of further clusters that got another revision."),
   trigger: trigger.describe(
     "Why the step deployed it. A user's Rollback is a pin of an older revision, and names the user.",
   ),
   result: z.enum(["Progressing", "Passed", "Skipped", "Deployed", "Failed", "Superseded"]).describe(
-    "Deployed is the success of a pin or a rollback, which does not promote the revision.",
+    "Result of the step's rollout. Deployed means that a pin or a rollback succeeded, which does not promote the revision.",
   ),
   stall: z.enum(["Failed", "Retrying", "FailingPods", "Overdue"]).optional().describe(
     "Why an unfinished rollout is not getting through. Failed: the step has failed, and has not recovered yet. Retrying: spec.remediation retries a Release. Overdue: it shows no fault, but has taken over two minutes.",
@@ -218,22 +224,26 @@ const record = z.object({
   clusters: z.record(z.string(), z.string()).describe(
     "The clusters that share this record, each with the digests of the Renders, idle workloads and postponed deletions that passed on it last.",
   ),
-  step: int(1).optional().describe("The step that they belong to. They stay in it while it is pinned."),
-  joined: int(0).optional().describe("Sequence number of the first revision that was compared with them."),
+  step: int(1).optional().describe("The step that these clusters belong to. They stay in the step while it is pinned."),
+  joined: int(0).optional().describe("Sequence number of the first revision that was compared with these clusters."),
   passed: atomicList(passedContent).optional().describe("The last 5 different contents that passed, newest first."),
-  unproven: z.boolean().optional().describe("Whether they were given other content than the one that passed last."),
+  unproven: z.boolean().optional().describe(
+    "Whether these clusters received content that differs from the content that passed last.",
+  ),
   rolledBack: atomicList(z.string()).optional().describe(
-    "The last 5 revisions that a user has rolled back on them, until a fix is named or their step gets a newer one.",
+    "The last 5 revisions that a user has rolled back on these clusters. Kept until a fix is named or their step gets a newer revision.",
   ),
   failure: z.object({
     revision: z.string().describe("A revision with the content that failed."),
-    step: int(1).optional().describe("The step that the failure stops, by default their own."),
+    step: int(1).optional().describe("The step that the failure stops. Defaults to the clusters' own step."),
     rolledBack: z.boolean().optional().describe("Whether the content was rolled back automatically."),
-  }).optional().describe("A failure from which they have not recovered."),
+  }).optional().describe("A failure from which these clusters have not recovered."),
   hold: z.object({
-    revisions: atomicList(z.string()).describe("The revisions that their Releases must not start to roll out."),
+    revisions: atomicList(z.string()).describe(
+      "The revisions that the Releases of these clusters must not start to roll out.",
+    ),
     message: z.string().describe("The gate that is closed."),
-  }).optional().describe("Set if a gate has closed after their Releases were updated."),
+  }).optional().describe("Set if a gate closed after the Releases of these clusters were updated."),
 });
 
 /** The ReleaseSet controller is the only writer of this status. */
@@ -241,7 +251,7 @@ export const releaseSetStatus = z.object({
   observedGeneration: observedGeneration(),
   conditions: conditions().optional(),
   restoreRevision: z.number().optional().describe(
-    "Storage revision of a restore after which the set has not planned yet.",
+    "Storage revision of a restore from a backup. Set until the controller has planned the set's rollout again.",
   ),
   revision: z.string().optional().describe(
     "The newest revision. It identifies the template, overrides, items, source revisions and referenced values.",
@@ -286,14 +296,16 @@ export const releaseSetStatus = z.object({
     revisions: atomicList(z.string()).describe(
       "For each, its ID, its sequence number, its number of passed steps and the source revisions that it changed. Newest first.",
     ),
-  }).optional().describe("The revisions that wait for an approval behind the newest 10. They have no Git snapshots."),
+  }).optional().describe(
+    "Revisions that wait for an approval and are older than the newest 10. They have no Git snapshots.",
+  ),
   history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
   commitLog: commitLog(),
   records: atomicList(record).optional().describe("What has passed and failed on each cluster."),
   finishedSequence: int(0).optional().describe("Sequence number of the last revision that passed every step."),
   references: references(),
   itemsRevision: z.string().optional().describe("The revision of the repository that the items were last read from."),
-  stepLayout: z.string().optional().describe("Digest of the clusters and upTo of the steps. A change restarts them."),
+  stepLayout: z.string().optional().describe("Digest of each step's clusters and upTo. A change restarts the steps."),
   lastSyncRequest: z.string().optional().describe("The last sync request that the controller has handled."),
   lastSyncError: z.string().optional().describe("Why a source could not be fetched for that request."),
   problems: atomicList(
@@ -308,7 +320,7 @@ export const releaseSetStatus = z.object({
   ).optional().describe("The first 20 problems of clusters or their Releases."),
   expired: expiredTimes("spec.pins"),
   addedSince: time().optional().describe(
-    "A Release created after this time may be another one under a new name. Set for spec.deletionDelay after the set " +
+    "A Release created after this time may be a renamed Release. Set for spec.deletionDelay after the set " +
       "has created a Release, and while any is unmatched.",
   ),
   unmatched: z.object({

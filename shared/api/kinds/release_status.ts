@@ -51,7 +51,7 @@ const retainedRender = {
   size: int(0).describe("Uncompressed size in bytes."),
   objects: count("in the Render"),
   unchangedBy: z.record(z.string(), time()).optional().describe(
-    "For a converted Release, the last update of each unmanaged object in references after which the source still gave this Render.",
+    "For a converted Release, the time of the last update that did not change this Render, for each unmanaged object in references.",
   ),
 };
 
@@ -59,7 +59,7 @@ const version = z.object({
   renderRef: z.string().describe("Name of the Render that this version describes."),
   chart,
   images: atomicList(z.string()).optional().describe(
-    "The first 50 container images, with mutations applied and without those of hooks. Of 10 or more, those that changed last come first. A part that may come from a Secret is [redacted].",
+    "The first 50 container images, with mutations applied and excluding hooks. If there are 10 or more, the most recently changed come first. A part that may come from a Secret is [redacted].",
   ),
   omittedImages: int(1).optional().describe("Number of further images."),
 });
@@ -117,12 +117,14 @@ const changeLog = z.object({
       object: int(0).describe("Position in objects."),
       ...removedChild,
     })).optional().describe("The objects that it removed."),
-    rejected: objectPositions("could not be applied as it left them"),
-    refusal: z.string().optional().describe("Why the first of those could not be applied."),
+    rejected: objectPositions("could not be applied as of this commit"),
+    refusal: z.string().optional().describe("Why the first rejected object could not be applied."),
     error: z.string().optional().describe("The start of the render error that it introduced."),
     isUnrendered: z.boolean().optional().describe("Whether its changes are unknown until a commit can be rendered."),
     isUnknown: z.boolean().optional().describe("Whether it may have changed any object."),
-    isTogether: z.boolean().optional().describe("Whether its changes cannot be told from those of its neighbors."),
+    isTogether: z.boolean().optional().describe(
+      "Whether the commit's changes cannot be distinguished from those of adjacent commits.",
+    ),
   })).describe("The commits that have changed an object or could not be rendered, oldest first."),
 }).describe("For a parent, what each of the branch's last 1,000 commits has changed in its Render.");
 
@@ -142,19 +144,19 @@ export const releaseStatus = z.object({
     submoduleCommits: z.record(z.string(), z.string()).optional().describe("The commits of those submodules, by path."),
     rollback: z.object({
       id: z.string().describe(
-        "Identifies the rollback. Its fix has been named if the annotation fix-confirmed has this value.",
+        "Identifies the rollback. The fix-confirmed annotation has this value once a user has named the fix.",
       ),
       undone: atomicList(z.object({
         renderRef: retainedRender.renderRef,
         revision: z.string().describe("The revision that brought it."),
       })).optional().describe(
-        "Up to 10 Renders that it keeps away, newest first. Omitted once the source is reverted.",
+        "Up to 10 Renders that the rollback blocks, newest first. Omitted once the source is reverted.",
       ),
     }).optional().describe("What a user has rolled back, until the Release rolls out another Render of its source."),
     reads,
   }).optional().describe("The source revision that the Release was last rendered from."),
   otherPaths: atomicList(z.string()).optional().describe(
-    "What the newest commit's render reads outside the Release's directory and source.reads.",
+    "The paths that the newest commit's render reads outside the Release's directory and source.reads.",
   ),
   childReads: z.object({
     renderRef: z.string().describe("The Render that has the manifests."),
@@ -164,7 +166,7 @@ export const releaseStatus = z.object({
       paths: atomicList(z.string()).describe("The files and directories that it and its own children will read."),
     })).describe("The children that are new, or that move to other files."),
   }).optional().describe(
-    "For a parent, what its children will read in its branch once it has applied their manifests.",
+    "For a parent, the paths in its branch that its children will read once their manifests are applied.",
   ),
   renderRef: z.string().optional().describe("Name of the Render that is applied."),
   versions: z.object({
@@ -195,7 +197,7 @@ export const releaseStatus = z.object({
     time: time().optional().describe("Time when the revision first had this error."),
     applied: z.string().optional().describe("The revision that was applied last at that time."),
   })).optional().describe(
-    "Up to 10 revisions that could not be rendered, and have not been applied since. The first one with an error stays longest.",
+    "Up to 10 revisions that could not be rendered, and have not been applied since. Entries that repeat an error are dropped first.",
   ),
   failures: atomicList(z.object({
     reason: z.string().describe("The reason with which Applied or RolloutSucceeded has reported it."),
@@ -233,7 +235,7 @@ export const releaseStatus = z.object({
     count: int(1).describe("Number of objects that it would change or create."),
     objects: atomicList(z.string()).describe("The first five of them."),
   }).optional().describe(
-    "Set while the first rollout would change an application that is labeled for a Release which the hub does not have. It waits for a sync that names a revision.",
+    "Set while the first rollout would change objects that are labeled for a Release that the hub does not have. The rollout waits for a sync that names a revision.",
   ),
   observedSince: time().optional().describe(
     "Time since which the Release has only observed its objects. Omitted once it takes them over.",
@@ -242,7 +244,7 @@ export const releaseStatus = z.object({
   appliedOverrides: z.string().optional().describe("Digest of the mutations and the suspension that were applied."),
   appliedGeneration: int(0).optional().describe("Generation that was fully applied. Omitted during an apply."),
   admittedGeneration: int(0).optional().describe(
-    "For a converted Release, the last generation whose own Render no hold has kept back.",
+    "For a converted Release, the last generation whose Render was not blocked by a hold.",
   ),
   appliedSettings: z.string().optional().describe("Digest of the spec fields whose change reapplies all objects."),
   applyingGeneration: int(0).optional().describe("During an apply, the generation that the counts in waves refer to."),
@@ -267,20 +269,20 @@ export const releaseStatus = z.object({
   ),
   unpruned: z.string().optional().describe("The objects that are not pruned yet, and what each waits for."),
   isPruning: z.boolean().optional().describe(
-    "Set with unpruned while other deletions are under way, or while one of those waits ends without a user.",
+    "Set along with unpruned while other deletions are in progress, or while an unpruned object's wait will end without user action.",
   ),
   deferredPrune: z.string().optional().describe(
-    "A digest of the postponed deletions that a ReleaseSet's later steps must not carry out first. Without heldBy, they keep the step from passing.",
+    "Digest of this Release's postponed deletions. A ReleaseSet's later steps must not delete these objects first. If heldBy is unset, the step cannot pass.",
   ),
   heldBy: atomicList(z.string()).optional().describe(
-    "The first 10 Releases and ReleaseSets that those objects wait for, as KIND NAMESPACE/NAME.",
+    "The first 10 Releases and ReleaseSets that the postponed deletions wait for, as KIND NAMESPACE/NAME.",
   ),
   unconfirmedSets: atomicList(z.object({
     set: z.string().describe("The ReleaseSet, as NAMESPACE/NAME."),
     uninstalled: int(0).describe("Number of its Releases that are uninstalled."),
     releases: atomicList(z.string()).describe("The first 20 of them."),
     orphaned: int(0).describe("Number of its Releases that are deleted, and whose objects stay."),
-  })).optional().describe("The removed ReleaseSets whose Releases a confirmation of the blocked prune deletes."),
+  })).optional().describe("The removed ReleaseSets whose Releases will be deleted if the blocked prune is confirmed."),
   degradedBeforeRollout: atomicList(z.string()).optional().describe(
     "Objects that were already degraded and that this rollout has not changed. They fail it only at its timeout.",
   ),
@@ -298,7 +300,7 @@ export const releaseStatus = z.object({
       applied: count("in the wave that are applied"),
       healthy: count("in the wave that are healthy"),
       unapplied: atomicList(z.string()).optional().describe(
-        "If an object of the wave was refused, up to 100 that are not applied, as group|kind|namespace|name.",
+        "If the cluster rejected an object of the wave, up to 100 objects that are not applied, as group|kind|namespace|name.",
       ),
       startedAt: time().optional().describe("Time when the wave started."),
       finishedAt: time().optional().describe("Time when all objects of the wave were applied and healthy."),
@@ -329,7 +331,7 @@ export const releaseStatus = z.object({
       ),
       renderRef: z.string().describe("Name of the Render that was rolled out."),
       versions: atomicList(z.string()).optional().describe(
-        "For a chart from a registry, whose revision does not identify its values, up to three images. New ones come first.",
+        "Up to three images, new ones first. Set for a chart from a registry, because its revision does not identify its values.",
       ),
       action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(
         "Determines which Helm hooks run. Install means that no Render was fully applied before, or that the chart has moved. Rollback means that a pin or spec.remediation selected an earlier Render.",
@@ -337,19 +339,19 @@ export const releaseStatus = z.object({
       retries: int(1).optional().describe("Number of times that spec.remediation retried the rollout."),
       rollbackOf: z.string().optional().describe("For an automatic rollback, the revision that failed."),
       restores: z.boolean().optional().describe(
-        "Whether it returns to content that ran before. Of the Jobs and Pods that precede the workloads, it runs only pre-rollback hooks.",
+        "Whether the rollout returns to content that ran before. If so, pre-rollback hooks are the only Jobs and Pods that run before the workloads.",
       ),
       restoredAction: z.enum(["Install", "Upgrade", "None"]).optional().describe(
-        "For a rollback, the action of the Render's own rollout, or None if its chart has generated new values. It selects the ConfigMaps and Secrets among the hooks that are restored.",
+        "For a rollback, the action of the Render's own rollout, or None if its chart has generated new values. It determines which ConfigMap and Secret hooks are restored.",
       ),
       argoHooks: z.enum(["All", "ExceptJobs"]).optional().describe(
         "With render.argocd, which of the install and upgrade hooks run regardless of the action.",
       ),
       baseRenderRef: z.string().optional().describe(
-        "For ignore rules with applyChanges, the last Render that was applied completely. For a takeover, that of takeoverBase.",
+        "For ignore rules with applyChanges, the last Render that was applied completely. For a takeover, the Render in takeoverBase.",
       ),
       skippedHooks: z.array(z.string()).optional().describe(
-        "Up to 20 hooks, each as Kind/name, that an upgrade runs but this return to an earlier version does not.",
+        "Up to 20 hooks that an upgrade would run, but that were skipped because the rollout returns to an earlier version, as Kind/name.",
       ),
       provenPhases: atomicList(z.string()).optional().describe(
         "For a takeover that changes no object, the phases whose hooks it skips, because the other tool has left none of them to run.",
@@ -378,7 +380,7 @@ export const releaseStatus = z.object({
         "Whether the rollout has succeeded, but still fails if its new Pods do not stay up. Commands that wait keep waiting.",
       ),
       mayKeepFields: z.boolean().optional().describe(
-        "Whether further attempts of this failed rollout may keep fields that cannot go back. Without it, that needs a sync or a commit.",
+        "Whether retries of this failed rollout may keep the live values of fields that the cluster cannot change back. Otherwise a sync or a commit is needed.",
       ),
       hadFailed: z.boolean().optional().describe(
         "Whether the rollout of a parent had failed before its children recovered, possibly through a later commit.",
@@ -392,7 +394,7 @@ export const releaseStatus = z.object({
         .optional().describe("Further changes that were deployed with this rollout, or later without a rollout."),
     }),
   ).optional().describe(
-    "The last 20 rollouts, oldest first. If they repeat Renders, one entry each remains of earlier Renders, up to 20 Renders in all.",
+    "The last 20 rollouts, oldest first. If several have the same Render, one older entry is also kept for each earlier Render, up to 20 Renders in total.",
   ),
   remediation: z.object({
     revision: z.string().describe("Revision whose rollout failed."),
@@ -451,7 +453,7 @@ export const releaseStatus = z.object({
       valuesRevision,
       images: imageRevisions,
       previous: z.object({ revision: z.string().describe("Revision of the source."), valuesRevision }).optional()
-        .describe("The last revisions that had the objects of the Render before it."),
+        .describe("The last revisions that produced the objects of the previous Render."),
       inputs: z.object({
         job: z.string().describe("Digest of all inputs."),
         read: z.string().optional().describe(
@@ -465,7 +467,7 @@ export const releaseStatus = z.object({
       }).optional().describe("The latest inputs of a chart that resulted in this Render. They are not rendered again."),
       chart,
       publicImageParts: z.string().optional().describe(
-        "For a Render with Secret data, one digit for each distinct part of its images. Versions show only the parts with a 1.",
+        "For a Render with Secret data, one digit for each distinct part of its image references. status.versions shows only the parts marked 1.",
       ),
       setContent: z.string().optional().describe("Digest of the last spec from a ReleaseSet that yielded this Render."),
       renderedSpec: z.string().optional().describe("Digest of the fields of that spec on which the Render depends."),
@@ -513,12 +515,14 @@ export const releaseStatus = z.object({
     images: imageRevisions,
     renderRef: z.string().describe("Name of the Render. It is the active one or the one in next."),
   }).optional().describe(
-    "For a Release that manages Releases, ReleaseSets, ConfigMaps or Secrets, its Render of the newest revision that it has read. Releases that depend on those objects wait for it.",
+    "For a Release that manages Releases, ReleaseSets, ConfigMaps or Secrets, the Render of the newest revision that it has read. Releases that depend on those objects wait for this Render.",
   ),
   overlayIgnoredGeneration: int(0).optional().describe(
     "The last generation at which render.kustomize is ignored for plain manifests, as earlier versions did.",
   ),
-  warnings: atomicList(z.string()).optional().describe("Input of the deployed Render that has no effect."),
+  warnings: atomicList(z.string()).optional().describe(
+    "Warnings about input of the deployed Render that has no effect.",
+  ),
   healthSummary: healthSummary.optional(),
   assessedRenderRef: z.string().optional().describe("The Render that Healthy describes while it is True or False."),
   checkedRenderRef: z.string().optional().describe("The Render that InSync describes while it is True or False."),
@@ -526,10 +530,12 @@ export const releaseStatus = z.object({
     object: z.string().describe("The object, as group|kind|namespace|name."),
     renderRef: z.string().describe("The first Render in which the cluster rejected it."),
     changedBy: changedBy().describe("The commit that led to that Render, if one is known."),
-  }).optional().describe("For an application that another tool deploys, since when the cluster rejects a manifest."),
+  }).optional().describe(
+    "For an application that another tool deploys, a manifest that the cluster rejects, and the Render in which it was first rejected.",
+  ),
   toolObject: z.object({
     state: z.enum(["Active", "Suspended", "Stopped", "Detached", "Absent", "Unreadable"]).describe(
-      "Stopped is the work of convoy switch, and Suspended that of a user. An Application with manual sync is Active. A Detached object of Flux runs, but a switch still keeps its parent from updating it.",
+      "Stopped: convoy switch stopped the object. Suspended: a user suspended it. Detached: the Flux object runs, but a switch still keeps its parent from updating it. An Application with manual sync is Active.",
     ),
     object: z.string().optional().describe(
       "For a Release without spec.convertedFrom, the object as KIND NAMESPACE/NAME.",
@@ -539,7 +545,7 @@ export const releaseStatus = z.object({
       "Whether convoy switch is working on the stopped object, or has finished the root of a stopped parent.",
     ),
     parent: z.string().optional().describe(
-      "For an observing Release, the parent that a finish has stopped, as KIND NAMESPACE/NAME. It can be the object itself.",
+      "For an observing Release, the parent that convoy switch --finish has stopped, as KIND NAMESPACE/NAME. It can be the object itself.",
     ),
     revision: z.string().optional().describe("The revision that the cluster matched when the object was stopped."),
     message: z.string().optional().describe("Why the object is unreadable."),

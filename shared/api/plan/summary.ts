@@ -194,10 +194,10 @@ function describeObservers({ releases }: PlanReport): string | undefined {
     const tools = [...new Set(observers.map(({ origin }) => TOOL_NAMES[origin!.tool]))].join(" or ");
     const isAll = length === releases.filter((release) => !isRoot(release)).length;
     const subject = isAll ? "this change" : `this change for ${formatCount(length, "application")}`;
-    return `${tools} deploys ${subject}, so hooks and recreations depend on that tool.`;
+    return `${tools} deploys ${subject}, so that tool decides which hooks run and which objects are recreated.`;
   }
   const subject = length === releases.length ? "this change" : `this change for ${formatCount(length, "Release")}`;
-  return `Convoy only observes, and leaves ${subject} to another tool. Hooks, recreations and the protection of data depend on that tool.`;
+  return `Convoy only observes, and leaves ${subject} to another tool. That tool is responsible for running hooks, recreating objects and the protection of data.`;
 }
 
 /** A fetch reads only the last commit, which need not be the one that has made the change. */
@@ -242,7 +242,7 @@ export function describeTruncation({ comparedWith }: PlanReport, diff: PlanDiff,
   const cause = shown
     ? `The diff is truncated at its limit of ${MAX_BRIEF_LENGTH / 1024} KiB`
     : `The diff is omitted: all diffs together exceed ${MAX_DIFFS_LENGTH / 2 ** 20} MiB, ` +
-      "or a Release that you may not see shares it";
+      "or the diff is shared with a Release that you may not see";
   if (comparedWith) return `${cause}. To see all of it, run "convoy diff" for the Release or its ReleaseSet`;
   return `${cause}. To see all of it, run "${diff.truncated ? "convoy diff RELEASE -f DIR" : "convoy plan --full"}"`;
 }

@@ -118,7 +118,7 @@ export function describeUnshownRevision(set: ReleaseSet, { step, revision }: Ste
     !status || status.ownClusters === 0 || hasSameContent(set, step, revision, shown) || revision === status.revision
   ) return undefined;
   const missing = `there is no preview of revision ${describeRevision(set, revision)} for ${describeStep(set, step)}`;
-  if (!shown) return `${missing}, because the step does not wait for it`;
+  if (!shown) return `${missing}, because that revision is not pending for the step`;
   return `${missing}, because "convoy diff" shows only the waiting revision ${describeRevision(set, shown)}`;
 }
 
@@ -217,7 +217,7 @@ function listSetProblems(set: ReleaseSet, steps: readonly StepStatus[], { revisi
   const other = own.find(({ pending }) => pending) ?? own.find(({ revision = "" }) => !revisions.includes(revision));
   if (!other) return [];
   const state = other.pending ? `waits for ${other.pending.revision}` : `has ${other.revision ?? "no revision"}`;
-  return [`Only a revision that a step waits for has a preview, and ${describeStep(set, other.step)} ${state}`];
+  return [`Only a step's pending revision has a preview, and ${describeStep(set, other.step)} ${state}`];
 }
 
 /** A restored Release that waits for no revision has no diff, but that does not show that its cluster is up to date. */

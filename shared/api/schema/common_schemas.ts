@@ -159,7 +159,7 @@ export const sourceStatusFields = {
       "The files that differ in the next artifact, or directories that contain them.",
     ),
   })).optional().describe(
-    "The last 20 replaced artifacts, and any others of the minute up to the current one, newest first.",
+    "The last 20 replaced artifacts, plus any others from the minute before the current artifact, newest first.",
   ),
   commitsRef: z.string().optional().describe("Name of the Render that lists the last 1,000 commits and their paths."),
   lastFetchTime: time().optional().describe("Time when the source was last checked for changes."),
@@ -200,5 +200,5 @@ export const registryStatus = z.object({
 
 export const commitLog = () =>
   atomicList(z.string()).optional().describe(
-    "What came of the branch's last 1,000 commits, oldest first, with one row for each rollout. It is for Convoy's own readers, so use convoy status --revision.",
+    "The results of the branch's last 1,000 commits, oldest first, with one row for each rollout. The format is internal: use convoy status --revision to read it.",
   );

@@ -91,7 +91,7 @@ export function describeRepair(
 ): string | undefined {
   if (!keepsPodsRunning({ group, kind })) return undefined;
   if (pods?.isEdited && drift?.template !== pods.template) {
-    return "has a Pod template that changed during the rollout, and that the drift loop has not compared yet";
+    return "has a Pod template that changed during the rollout and has not been checked for drift yet";
   }
   if (!pods || !drift || drift.checkedRenderRef !== assessedRenderRef) return undefined;
   const { fields = [], added = [], changedBy = [] } = drift;
@@ -150,7 +150,7 @@ export function readEvidence(
       one.renderRef === renderRef && one.state === "Running" && one.assessedRun === one.run && hasCause(one)
     );
   if (isMissing || entries.some((entry) => entry.assessedRenderRef !== renderRef)) {
-    const podsUnknown = "the health loop has not assessed the Render yet";
+    const podsUnknown = "the health of the Render has not been assessed yet";
     return { isSound: false, hasUnhealthy, hasFailingPods, difference, controllerWait, podsUnknown };
   }
   const settling = entries.flatMap(({ pods }) => pods?.settlesAt ? Date.parse(pods.settlesAt) : []);

@@ -253,7 +253,7 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
     }
     case "Pinned":
       return findOpenRollback(state.release)
-        ? explain(describePin(state), `unpin ${name} --revision FIX`, "follow the source again, from the fix on")
+        ? explain(describePin(state), `unpin ${name} --revision FIX`, "follow the source again, starting with the fix")
         : explain(describePin(state), `unpin ${name}`, "follow the source again");
     case "Mutated": {
       const texts = (status.mutations ?? []).map(({ name, expiresAt }) =>

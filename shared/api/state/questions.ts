@@ -45,7 +45,7 @@ export function describeNotReady(state: ReleaseState, until: Milestone = "Health
   if (spec.suspend) return `it is paused by spec.suspend; convoy unpause ${metadata.name}${flag} ends that`;
   if (applied.stored?.reason === "PruneBlocked") {
     return `its pruning is not confirmed (PruneBlocked); ` +
-      `convoy sync ${metadata.name} --confirm-prune${flag} deletes those objects and their data`;
+      `convoy sync ${metadata.name} --confirm-prune${flag} deletes the removed objects and their data`;
   }
   if (applied.stored?.status !== "True") return describeCondition("Applied", applied.stored);
   if (!applied.current) return "its new spec is not applied yet";
@@ -169,7 +169,7 @@ export function describeUndone(
   const { action, requestedAt } = lifecycle!;
   if (action === "Rollback") {
     const isReplaced = pin?.since !== undefined && requestedAt !== undefined && pin.since !== requestedAt;
-    return !pin || isReplaced ? "its pin was removed or replaced before it had finished" : undefined;
+    return !pin || isReplaced ? "the pin was removed or replaced before the rollback finished" : undefined;
   }
   const requested: Record<string, string> = { Suspend: "Suspended", Resume: "Running", Retire: "Retired" };
   return requested[action] === spec.desiredState ? undefined : `spec.desiredState is ${spec.desiredState}`;

@@ -142,7 +142,7 @@ function parseWithRepairs(
   }
 }
 
-const REPAIR_LIMIT_NOTE = "; the input exceeds the limit on nonstandard YAML that is read as kubectl reads it: " +
+const REPAIR_LIMIT_NOTE = "; the input has more nonstandard YAML than Convoy can read. Make it standard: " +
   "indent continuation lines, put a space before each #, and quote a lone -";
 
 function convertError({ reason, mark }: YAMLException, section: Section, note: string): YamlError {

@@ -69,7 +69,7 @@ export async function checkClaimSecret(
     // Do not name a claim in another namespace, because the Release's author may have no access to that namespace.
     const other = claim.metadata.namespace;
     const subject = other === namespace ? formatObject(claim) : `a PersistentVolumeClaim in namespace ${other}`;
-    return { kind: "hold", reason: `the data of ${subject} may need its generated values (${hint})` };
+    return { kind: "hold", reason: `its generated values may be needed to access the data of ${subject} (${hint})` };
   }
   if (!await isNeededExternally(secret, uses, reader)) return undefined;
   const container = await unlessForbidden(reader.get(NAMESPACES, namespace));

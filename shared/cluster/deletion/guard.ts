@@ -51,7 +51,10 @@ export class DeletionGuard {
     const request = { ...(impersonate && { impersonate }), ...(signal && !options.uninterruptible && { signal }) };
     if (decision.kind === "detach") {
       await detachClaims(client, resource, live, decision.claims, { ...request, fieldManager: FIELD_MANAGER });
-      return { kind: "wait", reason: "its claims are being detached so that they are not deleted with it" };
+      return {
+        kind: "wait",
+        reason: "its PersistentVolumeClaims are being detached so that they are not deleted with it",
+      };
     }
     const { uid, resourceVersion } = live.metadata;
     try {

@@ -124,7 +124,8 @@ function protectForeignObjects(client: KubeClient, release: Release): KubeClient
     const live = options.dryRun ? undefined : await ignoreNotFound(client.get(resource, key));
     const owner = live && getOwner(live);
     if (!live || owner?.uid === release.metadata.uid || owner?.release === keyOf(release)) return;
-    const fix = "to let it manage all existing objects of its directory, review them and run this in a clone: " +
+    const fix =
+      "to let the Release manage all existing objects of its directory, review them and run this in a clone of the repository: " +
       `kubectl annotate --overwrite -n ${release.metadata.namespace} -R -f DIRECTORY ${OWNER_ANNOTATION}=${
         keyOf(release)
       }`;

@@ -158,7 +158,7 @@ export class Converter {
     }
     if (release.prune !== false) {
       conversion.remind(
-        "a Release prunes only when its rollout is healthy, not right after the apply, and protects claims and other data",
+        "a Release prunes only when its rollout is healthy, not right after the apply. It also protects PersistentVolumeClaims and other data from pruning",
       );
     }
     this.outputs.set(node, { name, spec: release });

@@ -25,7 +25,7 @@ export function convertDeletion(node: FluxNode, release: Spec, conversion: Conve
   conversion.remind(
     `Flux keeps the applications below ${
       keptWithout[0]
-    } when that is removed, so their Releases have deletionPolicy: Orphan`,
+    } when that object is removed, so their Releases have deletionPolicy: Orphan`,
   );
 }
 

@@ -123,7 +123,11 @@ function withJobRule(spec: Fields, rules: Spec[]): Spec[] {
   if (!spec.boolean("upgrade.disableWaitForJobs")) return rules;
   spec.ignore("rollback.disableWaitForJobs");
   if (!spec.boolean("install.disableWaitForJobs")) {
-    spec.note("upgrade.disableWaitForJobs", "an install does not wait for Jobs either", "Minor");
+    spec.note(
+      "upgrade.disableWaitForJobs",
+      "a Release has one setting for installs and upgrades, so an install does not wait for Jobs either",
+      "Minor",
+    );
   }
   if (rules.some(({ group, kind }) => group === "batch" && kind === "Job")) return rules;
   const degraded =

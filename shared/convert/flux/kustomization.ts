@@ -79,7 +79,7 @@ export async function convertKustomization(context: ReleaseContext): Promise<Spe
   }
   if (!content || (folder && !hasKustomization)) {
     conversion.remind(
-      'unlike Flux, Convoy deploys a JSON file in a folder without a kustomization, unless render.exclude has "*.json". The import sets that where it sees one',
+      'unlike Flux, Convoy deploys a JSON file in a folder without a kustomization, unless render.exclude has "*.json". The import adds this pattern where it finds such a file',
     );
   }
   if (content?.hasFluxControllers) conversion.note("Flux's own controllers are left out of the Release", "Minor");

@@ -57,7 +57,7 @@ export async function describeWait(deps: ParentDeps, child: Child, stored: Relea
   const state = applied && applied.status !== "True" ? ` (Applied is ${applied.status}, ${applied.reason})` : "";
   const isUnread = unrendered !== undefined && unrendered.input.selected !== unrendered.revision &&
     sourceOverlap(unrendered.use, unrendered.input.use, deps) === "object";
-  const fix = pin ? ". It is pinned: revert the change in Git, or roll back the Releases that wait for it" : "";
+  const fix = pin ? ". The parent is pinned: revert the change in Git, or roll back the Releases that wait for it" : "";
   const isReader = child.readerUid === child.object.metadata.uid;
   const subject = isReader ? `this ${child.kind}` : `${child.kind} ${child.object.metadata.name}`;
   return {

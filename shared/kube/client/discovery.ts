@@ -143,7 +143,9 @@ export function createRestMapper(client: KubeClient, options: RestMapperOptions)
       });
       const missing = (await known.missingCrds)?.filter((name) => !group || name.endsWith(`.${group}`));
       if (missing?.length === 0 || known.at - known.unchangedSince >= SETTLE_MS) return;
-      const cause = missing ? `it lacks ${missing[0]}` : "CustomResourceDefinitions cannot be listed";
+      const cause = missing
+        ? `discovery does not list the CustomResourceDefinition ${missing[0]}`
+        : "CustomResourceDefinitions cannot be listed";
       throw new DiscoveryError(
         `API discovery must stay unchanged for ${
           SETTLE_MS / 1000

@@ -125,7 +125,13 @@ function readResult(scope: CommitScope, reader: Release, change: Change): Result
   if (!isApplied && !(later && own)) {
     const tool = TOOL_NAMES[supplier.spec.convertedFrom!.tool];
     // The live object was compared with the later commit, which does not show whether this commit had been applied.
-    if (later) return { state: "Observed", message: `It reads ${title}, whose later change ${tool} has yet to apply` };
+    if (later) {
+      return {
+        state: "Observed",
+        message:
+          `It reads values from ${title}. A later commit changed them again, and ${tool} has yet to apply that commit`,
+      };
+    }
     const step = isRemoved ? `which ${tool} has yet to delete` : `whose change ${tool} has yet to apply`;
     return { state: "Waiting", message: `It reads values from ${title}, ${step}` };
   }

@@ -111,11 +111,11 @@ export function readRemoval(scope: CommitScope, release: Release, place: string)
   const { hasCommit, state: current } = findPresence(scope, release);
   const state = hasCommit && wasRolledBackAndReverted(scope, release) ? "RolledBack" : current;
   const text = state && {
-    Unknown: `may have been rolled back in ${place}: its records are too old to tell`,
+    Unknown: `may have been rolled back in ${place}: Convoy's records do not go back far enough to tell`,
     RollingBack: `is being rolled back in ${place}`,
     RollbackFailed: `was partly rolled back in ${place}: the rollback has failed`,
     RolledBack: `was rolled back in ${place}`,
-    Failed: `was rolled back in ${place}, and the rollout that returns to it has failed`,
+    Failed: `was rolled back in ${place}, and a later rollout of it has failed`,
     RollingOut: `is returning to ${place} after a rollback`,
   }[state];
   return state &&
@@ -167,7 +167,7 @@ function readConditions(scope: CommitScope, release: Release, wanted: string | u
     const [own, other] = [behind.followed!, scope.repository!].map(({ metadata }) => `GitRepository ${metadata.name}`);
     const message = `Release ${
       keyOf(release)
-    }: ${own} is at another commit than ${other}; a sync of the Release fetches it`;
+    }: ${own} is at another commit than ${other}; sync the Release to fetch the commit`;
     return { state: "Waiting", message };
   }
   const result = readRollout(

@@ -133,7 +133,7 @@ function readEarlier(
   step: number | undefined,
 ): CommitResult {
   if (!revision) {
-    const cause = `${formatApplication(set)} has no record of a rollout of it`;
+    const cause = `${formatApplication(set)} has no record of rolling out revision ${scope.revision}`;
     return { state: "Superseded", message: `Revision ${scope.revision} was superseded by ${replacedBy}; ${cause}` };
   }
   const verdict = new RevisionFollower(revision, scope.locate(set).revision).read(set, step, scope.now);

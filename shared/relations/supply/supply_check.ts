@@ -318,7 +318,7 @@ function describe({ state, object, reason, isSupplier }: Lag, { key, owner, read
   const cause = reason ? ` (${reason})` : "";
   if (!isSupplier) return `${title} has not applied the commit, which may supply ${values}${cause}`;
   if (state === "Superseded") {
-    return `${title} supplies values through ${values} and was rolled back, or has lost the commit to a revert`;
+    return `${title} supplies values through ${values} but no longer has the commit, because of a rollback or a revert`;
   }
   return `${title} supplies values through ${values} and has not applied the commit${cause}`;
 }

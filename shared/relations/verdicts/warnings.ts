@@ -33,7 +33,7 @@ export function listMemberWarnings(members: readonly Release[]): string[] {
 function describeMemberProblem(release: Release): string | undefined {
   if (describeCurrentProblem(release, "Healthy")) return "were last reported as not healthy";
   if (findCondition(listConditions(release), "RolloutSucceeded")?.status === "False") return "have a failed rollout";
-  if (release.status?.unpruned) return "have removed objects that are not pruned";
+  if (release.status?.unpruned) return "have objects that were removed from the Render but are not pruned";
   const kept = listKeptFieldsWarnings(release.status);
   return kept.length > 0 ? `differ from their Render (${formatList(kept)})` : undefined;
 }

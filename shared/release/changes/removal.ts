@@ -153,7 +153,7 @@ async function removeEntry(
     if (await isKnownApplied(entry, release, client)) throw outcome.error;
     return {
       kind: "keep",
-      reason: `no apply of it is known to have succeeded, and ${await redact(outcome.error.message)}`,
+      reason: `Convoy has no record of applying it successfully, and ${await redact(outcome.error.message)}`,
     };
   } catch (error) {
     if (error instanceof DiscoveryError) return { kind: "failed", reason: `cannot be read: ${error.message}` };

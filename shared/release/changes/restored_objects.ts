@@ -29,7 +29,7 @@ export async function waitForOwnRender(ctx: OwnRenderInputs, stale: readonly Man
   const objects = await loadLaterObjects(ctx, head.revision);
   const find = objects && createManifestFinder(objects, release);
   const message = `waits for the rollout of ${head.revision}, which ${
-    find ? "contains" : "is not rendered yet or cannot be, and may contain"
+    find ? "contains" : "has not been rendered and may contain"
   } it again`;
   const restored = stale.filter((entry) => !find || find(entryKey(entry)));
   return new Map(

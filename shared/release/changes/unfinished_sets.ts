@@ -89,7 +89,7 @@ function decide(
   removed: Release | undefined,
 ): ObjectChange | undefined {
   const heldBy = formatApplication(set);
-  const message = `waits for ${heldBy} to finish, because it may still need it`;
+  const message = `waits for ${heldBy} to finish, because that ReleaseSet may still need this object`;
   if (!isChildId(entryId(entry))) {
     // Its earlier revisions can use the object, which its spec does not show.
     const mayUse = entry.group !== GROUP || entry.kind !== "Notification";

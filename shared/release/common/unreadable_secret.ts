@@ -11,5 +11,7 @@ export function explainUnreadableSecret(cluster: Cluster | undefined, error: str
   if (!isReadOnly(cluster) || !isKubeMessage(error, "SecretDenied")) return undefined;
   const [name] = parseKubeMessage(error, "SecretDenied");
   const needed = name ? `the Secret "${name}"` : "Secrets";
-  return `it needs ${needed} of Cluster ${cluster!.metadata.name}, which is read-only and shows no Secret`;
+  return `it needs ${needed} of Cluster ${
+    cluster!.metadata.name
+  }, which is read-only and does not allow reading Secrets`;
 }

@@ -69,7 +69,8 @@ export function explainChanges(
 const UNREAD_CONFIG: Partial<Record<ConfigRead["effect"], string>> = {
   Restart: "to restart it, run convoy restart afterward",
   NotRequested: "to restart it, set spec.render.restartOnConfigChange: true",
-  NotUpdated: "the ExternalSecret does not update an existing Secret, so delete that and run convoy restart afterward",
+  NotUpdated:
+    "the ExternalSecret does not update an existing Secret, so delete the Secret and run convoy restart afterward",
   WrittenLater: "the rollout writes them after the workload, so move them to its wave or an earlier one",
   OtherOperator: "Convoy cannot tell when their operator has written them, so run convoy restart afterward",
   OtherKind: "Convoy cannot restart this kind, so delete its Pods after the rollout",

@@ -21,7 +21,7 @@ export function describeSkippedInstallHooks(release: Release, objects: readonly 
   const names = [...list("All").difference(list("ExceptJobs"))];
   if (names.length === 0) return [];
   const fix = release.spec.convertedFrom
-    ? "add pre-upgrade or post-upgrade to helm.sh/hook, or switch the application back and again"
+    ? "add pre-upgrade or post-upgrade to helm.sh/hook, or run convoy switch --back and then switch the application to Convoy again"
     : "set spec.render.argocd.runAllHooks: true";
   return [`${SKIPPED_INSTALL_HOOKS} ${formatNames(names, 10)}, which Argo CD runs in every sync. To run them, ${fix}`];
 }

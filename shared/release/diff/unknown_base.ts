@@ -14,7 +14,8 @@ export function assessBase(release: Release, from: string, to: string): Pick<Dif
   if (![status.renderRef ?? "none", activeRender(status)?.renderRef, observed].includes(from)) return {};
   if (getRestoreState(release) && from !== observed) {
     return {
-      incomplete: "the Release was restored from a backup, so its cluster may run another revision than the old side",
+      incomplete:
+        "the Release was restored from a backup, so its cluster may run a different revision than the old side of the diff",
     };
   }
   const warning = describeDeviation(release, from, to);
@@ -28,15 +29,19 @@ function describeDeviation(release: Release, from: string, to: string): string |
   const inSync = readReleaseState(release).conditions.InSync.current?.status;
   if (status.observedSince) {
     const isConfirmed = from !== status.next?.renderRef || from === to || inSync === "True";
-    return isConfirmed ? undefined : "the Release only observes, and its cluster is not known to match the old side";
+    return isConfirmed
+      ? undefined
+      : "the Release only observes, and its cluster is not known to match the old side of the diff";
   }
   if (status.interruptedBy === "Retirement") {
-    return from === "none" ? undefined : "the Release is retired, so its cluster may lack objects of the old side";
+    return from === "none"
+      ? undefined
+      : "the Release is retired, so its cluster may lack objects from the old side of the diff";
   }
   // The cluster is between the applied Render and the active one, so their diff covers the rest of the rollout.
   if (from === to || (from === applied && to === active)) return undefined;
   if (status.applyingGeneration !== undefined || (active ?? applied) !== applied) {
-    return "the last rollout is not completely applied, so the cluster may differ from the old side";
+    return "the last rollout is not completely applied, so the cluster may differ from the old side of the diff";
   }
-  return inSync === "False" ? "objects have drifted, so the cluster differs from the old side" : undefined;
+  return inSync === "False" ? "objects have drifted, so the cluster differs from the old side of the diff" : undefined;
 }

@@ -64,7 +64,7 @@ function describeInvertedWaves(release: Release, other: Release | undefined): st
   const parent = getOwner(release)?.release;
   if (!other || !parent || getOwner(other)?.release !== parent) return "";
   return getWave(other) > getWave(release)
-    ? `; Release ${parent} applies it only after this Release is healthy, so move it to the same wave or an earlier one`
+    ? `; Release ${parent} applies the dependency only after this Release is healthy, so move it to the same wave or an earlier one`
     : "";
 }
 
@@ -87,8 +87,9 @@ export function checkCycle(releases: Informer<Release>, release: Release): Block
     until !== "Applied" && isManagedBy(release, releases.get(dependencyKey(release, name)))
   );
   if (parent) {
-    const message = `spec.dependsOn waits for the health of ${parent.name}, which manages this Release and waits for ` +
-      "its health. Remove that entry, or set until: Applied";
+    const message =
+      `spec.dependsOn waits for the health of ${parent.name}, which manages this Release and in turn waits for ` +
+      "this Release to be healthy. Remove that entry, or set until: Applied";
     return new Blocked("DependencyCycle", message, SLOW_POLL_MS);
   }
   const path = findWaitPath(releases, release, release, (other) => !isPassive(other));

@@ -51,7 +51,7 @@ function checkMaxDelete(object: Unstructured, { spec }: Release): string | undef
   const max = isRelease(object) ? (object as Partial<Release>).spec?.hub?.maxDelete : undefined;
   return !max || max === spec.hub!.maxDelete
     ? undefined
-    : "spec.hub.maxDelete must be omitted or equal that of the Release that applies it; change it there with kubectl";
+    : "spec.hub.maxDelete must be omitted or equal the value in the parent Release; to change the limit, edit the parent with kubectl";
 }
 
 function checkScope(object: Unstructured, namespace: string, parent: Release, hasGrant: boolean): string | undefined {

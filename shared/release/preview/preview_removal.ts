@@ -89,7 +89,9 @@ function describeEditedSets({ release, deployed }: ObjectsInput, items: readonly
   const findDeployed = createManifestFinder(deployed, release);
   return items.filter((item) => item.kind === "ReleaseSet" && goesToHub(release, item.group))
     .filter((item) => getField(item.object, "spec", "strategy") && !equalJson(findDeployed(item), item.object))
-    .map(({ name }) => `Removed objects that ReleaseSet ${name} may still need are deleted once it has finished`);
+    .map(({ name }) =>
+      `Removed objects that ReleaseSet ${name} may still need are deleted once the set has finished its rollout`
+    );
 }
 
 export interface UninstallPreview {

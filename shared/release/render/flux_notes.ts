@@ -12,7 +12,11 @@ export function describeNestedObjects({ spec }: Release, objects: readonly Unstr
   const names = objects.filter(({ apiVersion }) => /^(helm|kustomize)\.toolkit\.fluxcd\.io\//.test(apiVersion))
     .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
   return names.length > 0
-    ? [`What ${formatNames(names, 3)} deploys is not observed: it needs its own root Release`]
+    ? [
+      `The objects deployed by ${
+        formatNames(names, 3)
+      } are not observed: each such Flux object needs its own root Release`,
+    ]
     : [];
 }
 

@@ -70,7 +70,7 @@ export async function checkUninstalls(
     const cluster = clusters.get(clusterKey(release));
     const protection = findMissedProtection(resolved, release, cluster);
     if (protection) {
-      doubt ??= `the set now specifies ${protection}, but ${name} left it before it got that setting`;
+      doubt ??= `the set now specifies ${protection}, but ${name} left the set before receiving that setting`;
       continue;
     }
     const id = status?.clusterIdentity ?? cluster?.status?.clusterID;

@@ -113,7 +113,8 @@ export class SetRevision {
   #pin({ item, content }: DesiredRelease): PinnedRelease {
     if (!("digest" in content)) return { item, content };
     if (this.#pinKeys && !listPinKeys(content).every((key) => this.#pinKeys!.has(key))) {
-      const message = "The revision of this cluster's step does not contain its source, so it waits for a newer one. " +
+      const message =
+        "The revision of this cluster's step does not contain the Release's source, so the Release waits for a newer revision. " +
         "To go back, revert the commit, and deploy or pin the new revision";
       return { item, content: { reason: "NotInRevision", message } };
     }

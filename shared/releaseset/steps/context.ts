@@ -103,7 +103,7 @@ export function hasRestore({ members }: ClusterState, reason: "RestorePending" |
 }
 
 export function describeRestoreBlock(blocked: readonly ClusterState[]): Verdict {
-  const message = `Restored from a backup that would undo later changes on ${
+  const message = `Restored from a backup. Continuing would undo later changes on ${
     formatClusters(blocked)
   }: see status.problems`;
   return { reason: "RestoreBlocked", message, isStuck: true };

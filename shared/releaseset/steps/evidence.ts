@@ -99,7 +99,9 @@ export function checkDeletions(
     );
     if (next) {
       return wait(
-        `A deletion is not tested for ${next.cluster}, because ${releases[0]!.cause}; resolve that, ${SKIP_HINT}`,
+        `A deletion must be tested in this step before it reaches ${next.cluster}, but ${
+          releases[0]!.cause
+        }; resolve that, ${SKIP_HINT}`,
       );
     }
   }

@@ -160,7 +160,11 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
     const settling = record.entry?.result === "Deployed" ? [] : active.filter((state) => isSettling(context, state));
     if (settling.length > 0) {
       record.conclude("Progressing");
-      return { wanted, hasFailed: false, detail: `, whose Pods on ${formatClusters(settling)} have yet to stay up` };
+      return {
+        wanted,
+        hasFailed: false,
+        detail: `, whose Pods on ${formatClusters(settling)} have not stayed up long enough yet`,
+      };
     }
     record.conclude("Deployed");
     return { wanted, hasFailed: false, detail: "" };

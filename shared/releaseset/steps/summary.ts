@@ -55,7 +55,9 @@ function checkRestored({ context, clusters }: StepResult): Verdict | undefined {
   if (pending.length === 0) return undefined;
   return {
     reason: "RestorePending",
-    message: `Restored from a backup that is not yet compared with ${formatClusters(pending)}`,
+    message: `Restored from a backup. Waiting for the restored Releases to be compared with the live objects on ${
+      formatClusters(pending)
+    }`,
   };
 }
 
@@ -252,7 +254,7 @@ function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "mes
   if (observing > 0) suffix += `; ${formatCount(observing, "cluster")} only observed (observeOnly)`;
   if (active.length === 0) {
     const holds = all.flatMap(({ members }) => members).flatMap(({ doubt }) => doubt ?? []);
-    const advice = holds.length > 0 ? `: ${formatNames(holds)}; end that with convoy unpause, unpin or resume` : "";
+    const advice = holds.length > 0 ? `: ${formatNames(holds)}; to continue, run convoy unpause, unpin or resume` : "";
     return observing > 0
       ? { reason: "ObserveOnly", message: `Nothing is applied${suffix}` }
       : { reason: "ClustersUnreachable", message: `No reachable cluster is updated${suffix}${advice}` };

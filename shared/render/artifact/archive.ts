@@ -77,7 +77,8 @@ function limitSize({ totalBytes, entries }: ArtifactLimits): TransformStream<Uin
       if (bytes > maxBytes) {
         throw new ArtifactError(
           "TooLarge",
-          `Cannot unpack the archive: the uncompressed size exceeds ${maxBytes} bytes`,
+          `Cannot unpack the archive: its uncompressed content exceeds the limit of ${totalBytes / 2 ** 20} MiB. ` +
+            "Publish an archive with fewer or smaller files",
         );
       }
       controller.enqueue(part);

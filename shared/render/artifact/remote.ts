@@ -98,7 +98,7 @@ async function requestArchive(
   if (response.status !== 200 || !response.body) {
     await response.body?.cancel();
     const hint = response.status === 401
-      ? "the key in Secret convoy-artifacts differs between the processes"
+      ? "this process and the source controller use different keys from Secret convoy-artifacts"
       : response.status === 404
       ? "the artifact is not stored there; see the source controller's log"
       : "expected HTTP 200";

@@ -141,12 +141,12 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
     : undefined;
   if (job.settings.argocd && job.settings.helm?.keepGenerated && !isDeterministic) {
     const message =
-      "the chart's generated values stay, whereas Argo CD generates new ones. Certificates are not renewed, " +
+      "Convoy keeps the chart's generated values, whereas Argo CD generates new ones. Certificates are not renewed, " +
       "and a random annotation restarts no Pods";
     notes.push(createProblem("", 0, own(message)));
   }
   for (const field of preserved?.frozen ?? []) {
-    const cause = own("its generated part cannot be separated from its other changes");
+    const cause = own("Convoy cannot separate the generated value in it from the other changes");
     const message = words`${field} was not updated, because ${cause}: supply the generated value in the chart's values`;
     notes.push(createProblem("", 0, message));
   }

@@ -134,7 +134,8 @@ export class ShardCaches implements Shard, InformerFactory {
     for (const { move } of moving) move.abort(new DOMException("The Cluster moves to another shard", "AbortError"));
     const drained = Promise.all(moving.flatMap(({ reconciles }) => [...reconciles]));
     const late = new AbortController();
-    const giveUp = () => late.abort(new Error("A reconcile did not end when its Cluster had to move to another shard"));
+    const giveUp = () =>
+      late.abort(new Error("A reconcile did not stop in time for its Cluster to move to another shard"));
     const { clock } = this.options;
     const startedAt = clock.monotonic();
     await orAbort(orAbort(drained, late.signal), signal).finally(clock.after(DRAIN_LIMIT_MS, giveUp));

@@ -35,7 +35,9 @@ export function isContested(correction: Correction | undefined): boolean {
 export function describeContest(
   { state, fields = [], changedBy = [] }: NonNullable<InventoryEntry["drift"]>,
 ): string {
-  if (state === "Missing") return "corrected repeatedly, then deleted; the cluster's audit log names the client";
+  if (state === "Missing") {
+    return "corrected repeatedly, then deleted; the cluster's audit log shows which client deleted it";
+  }
   if (state !== "Drifted") return "corrected repeatedly";
   const manager = changedBy[0]?.manager ?? "another client";
   const paths = fields.slice(0, 3).join(", ") + (fields.length > 3 ? " and more fields" : "");

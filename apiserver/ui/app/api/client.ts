@@ -39,7 +39,7 @@ export async function request(path: string, options: RequestOptions = {}): Promi
       token = session.get().token;
       response = await send(path, token, options);
     } else if (canRefresh()) {
-      throw new ApiError(0, "Cannot refresh the session: the OIDC issuer is not available");
+      throw new ApiError(0, "Cannot refresh the session: the OIDC issuer is not available. Try again in a moment");
     }
   }
   if (response.ok) return response;
@@ -68,7 +68,7 @@ function explainRejectedToken(): string {
   // The API server's clock may be somewhat ahead of the issuer's.
   return expiresAt - Date.now() < 60_000
     ? "Your session has expired."
-    : "The API server rejected the issuer's ID token. Its log has the reason.";
+    : "The API server rejected the issuer's ID token. The reason is in the API server's log.";
 }
 
 /** @throws ApiError */

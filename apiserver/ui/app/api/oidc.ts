@@ -106,7 +106,7 @@ function readAttempt(): Attempt | null {
 export async function finishOidcSignIn(): Promise<Tokens> {
   const attempt = readAttempt();
   sessionStorage.removeItem("oidc");
-  if (!attempt || !settings.oidc) throw new Error("The sign-in was not started in this tab");
+  if (!attempt || !settings.oidc) throw new Error("The sign-in was not started in this tab. Sign in again");
   const server = await discover();
   const client = createClient();
   const response = await oauth.authorizationCodeGrantRequest(

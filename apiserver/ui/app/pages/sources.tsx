@@ -234,7 +234,7 @@ export function sourceActions(resource: Resource, { metadata, spec, status }: Gi
     preview: () => ({
       summary: `Fetches the source now, instead of at its next interval.${current}`,
       warning:
-        "A newer revision rolls out without a preview, to every Release that follows this source and is not held.",
+        "A newer revision rolls out without a preview, to every Release that follows this source, unless a hold such as a pause or a pin stops it.",
       list: { title: "Artifacts", items },
     }),
     body: () => ({ metadata: { annotations: { [`${GROUP}/fetch-requested-at`]: new Date().toISOString() } } }),

@@ -101,7 +101,9 @@ export async function printRequestPreview(
     ? { text: "", review: await readReview(reader, request) }
     : { text: await reader.text(request) };
   const { message } = hub.error ? addHubError(new Error(result), hub.error) : { message: result };
-  io.printError(`warning: ${message}. Comparing the Renders instead, without changes that were made on the cluster`);
+  io.printError(
+    `warning: ${message}. Comparing the Renders instead, so changes made directly on the cluster are not shown`,
+  );
   print(stored);
 }
 

@@ -38,7 +38,7 @@ export async function describeUnrendered(client: KubeClient, release: Release): 
     const commit = (revision = ""): string => revision.slice(revision.lastIndexOf("@") + 1);
     const isBehind = revisions.length > 0 && !revisions.map(commit).includes(commit(deployed));
     if (isBehind || Date.parse(annotations?.[SET_UPDATED_AT] ?? "") < Date.parse(startedAt)) {
-      return `ReleaseSet ${setName} has not updated it yet, so the set's newest revision has no Render. ${hint}`;
+      return `ReleaseSet ${setName} has not updated this Release yet, so the set's newest revision has no Render. ${hint}`;
     }
   }
   const applied = status.conditions?.find(({ type }) => type === "Applied");

@@ -148,7 +148,9 @@ async function mutate(
   const dropped = body && !(current instanceof Error) ? names(current).filter((n) => !names(planned).includes(n)) : [];
   if (dropped.length > 0) {
     warn(
-      `the file replaces all mutations, which removes ${dropped.join(", ")}. To keep them, add keepOthers: true to it`,
+      `the file replaces all mutations, which removes ${
+        dropped.join(", ")
+      }. To keep them, add keepOthers: true to the file`,
     );
   }
   if (render instanceof Error) {

@@ -38,7 +38,7 @@ export async function describeUnreached(
   const previous = rollbackRender(status);
   const fix = previous
     ? `To deploy it now, run "convoy rollback ${name}", which applies ${previous.revision} with the mutations`
-    : "There is no earlier successful Render to roll back to, so fix that cause";
+    : "There is no earlier successful Render to roll back to, so fix the hook or wave that blocks the rollout";
   return `the change ${isDryRun ? "would be" : "is"} stored, but NOT applied to ${objects} ` +
     `until the rollout gets past an unfinished hook or wave (${cause}). ${fix}`;
 }

@@ -49,7 +49,7 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
     const lines = (before.spec.pins ?? []).filter((pin) => !step || pin.step === step).map((pin) =>
       `  ${describeStep(set, pin.step)} is pinned to ${
         describeRevision(set, pin.revision, pin.step)
-      }, and gets revisions that pass its gates again`
+      }, and would again get revisions that pass its gates`
     );
     const commit = getRevision(set, options.revision) ? undefined : options.revision;
     return {
@@ -80,5 +80,5 @@ async function fetchAndCompare(
       !findRolledBackRevision(current, step) || listSteps(current)[step - 1]?.repeatsRollback?.[newest] !== undefined
     );
     return isCompared ? { done: current } : { pending: `revision ${newest} is being rendered` };
-  }, { ...limit, timeoutMessage: "It was not compared with what was rolled back" });
+  }, { ...limit, timeoutMessage: "The newest revision was not compared with the rolled-back revision" });
 }

@@ -46,7 +46,7 @@ export async function adjustToLocalPaths(
     if (path && fields.peek("render.targetNamespace") === "argocd" && fields.peek("render.type") !== "Helm") {
       set.note(
         "template",
-        "its source is not in the input: if that holds Applications, the Releases would deploy them",
+        "its source is not in the input: if the source contains Applications, the Releases would deploy them",
       );
     }
     return true;

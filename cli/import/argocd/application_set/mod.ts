@@ -17,7 +17,7 @@ export async function convertApplicationSet(
   if (generated.length === 0 && mayHaveApplications(conversion)) {
     conversion.fields.fail(
       "spec.generators",
-      "they yield nothing from this input, but may in Argo CD: add the cluster Secrets and repositories with -f",
+      "they generate no Applications from this input, but may do so in Argo CD: add the cluster Secrets and repositories with -f",
     );
   }
   const drafts: Draft[] = [];

@@ -41,7 +41,7 @@ export async function convertSettings(
         const last = sources.findLast((other) => other.name === name && Object.hasOwn(other.data, key))!;
         if (!equalJson(last.data[key], value)) {
           conversion.note(
-            `"${key}" is taken from ${last.location}: if that is another environment, pass -f the folder of one`,
+            `"${key}" is taken from ${last.location}: if that file belongs to another environment, pass the folder of one environment with -f`,
           );
         } else if (last === source && value !== null && value !== "") {
           (name === SETTINGS ? readSetting : readParameter)(key, field, settings);

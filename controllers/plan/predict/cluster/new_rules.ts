@@ -100,7 +100,9 @@ export async function findEditedParameter(
     return undefined;
   }
   const policies = await readLivePolicies(ctx);
-  if (typeof policies === "string") return "the change may edit a parameter of the policy, which cannot be listed";
+  if (typeof policies === "string") {
+    return "the change may edit a parameter of the admission policy, and the policies cannot be listed";
+  }
   const plural = (await findResource(ctx.target, key))?.plural ?? "";
   const requests = (["CREATE", "UPDATE", "DELETE"] as const).map((operation) => ({ ...key, operation, plural }));
   const found = others.find((object) => requests.some((request) => isParameter(object, request, policies)));

@@ -125,7 +125,7 @@ export async function predictObservedRestarts(
     const edited = predictRestart({ key, live, desired });
     if (edited.length > 0 && !result && drifted.has(entryId(key))) {
       const message =
-        "it differs from Git without the change, so it restarts only if its live Pod template is another one";
+        "it has already drifted from Git, so it restarts only if the new Pod template differs from the live one";
       return [{ type: "Note", object: key, message }];
     }
     // The cluster may already have the new template, or a rule may ignore the edit.
@@ -159,7 +159,7 @@ export function describeDeniedDryRuns({ release, clusters }: ClusterContext): Ga
   }
   return {
     cause: "Limitation",
-    message: "its changes had no dry run, because Convoy may not send one: " +
+    message: "its changes had no dry run, because Convoy lacks permission: " +
       "the Cluster's user needs create and patch on its objects",
   };
 }

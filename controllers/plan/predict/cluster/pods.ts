@@ -42,7 +42,7 @@ export async function previewPods(ctx: ReportContext, workload: Workload): Promi
   if (isKubeMessage(error, "FromAdmission")) {
     // A policy may admit Pods only from their controller.
     const isKnown = live && (await dryRunPod(ctx, key, live)).error === error;
-    return isKnown ? { ...pod, doubt: "a Pod from its current template gets the same answer" } : pod;
+    return isKnown ? { ...pod, doubt: "a Pod from its current template is rejected with the same error" } : pod;
   }
   if (isKubeMessage(error, "NeedsRole")) {
     return await checkPodSecurity(ctx, workload) ??

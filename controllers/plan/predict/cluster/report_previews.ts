@@ -159,7 +159,9 @@ async function reportFailure(ctx: ReportContext, preview: CheckedPreview, delete
   const awaited = findMissing(preview) && findUnrenderedDependency(ctx);
   if (doubt) findings.addGap("Limitation", key, `the dry run fails, but ${doubt}: ${message}`);
   else if (awaited && !ctx.isUnedited(key)) {
-    const text = `the dry run fails, but it waits for Release ${keyOf(awaited)}, which cannot be rendered: ${message}`;
+    const text = `the dry run fails, but Release ${
+      keyOf(awaited)
+    }, which cannot be rendered, may create the missing object first: ${message}`;
     const gap = applyExclusion({ cause: "Broken", message: text }, ctx.fleet!.findExclusion(awaited));
     findings.addGap(gap.cause, key, gap.message);
   } else {

@@ -117,7 +117,7 @@ async function checkNamespace(
   }
   for (const change of isLimited(PODS) ? own.filter((one) => one.desired && editsScaling(one)) : []) {
     if (demands.some((demand) => demand.resource === PODS && demand.change.scaler === change)) continue;
-    results.set(change.key, explainUncounted(change, "the Pods of its target are unknown"));
+    results.set(change.key, explainUncounted(change, "the Pods of the workload that it scales are unknown"));
   }
   for (const limit of limits) {
     for (const result of await checkLimit(ctx, limit, demands, ownById)) {

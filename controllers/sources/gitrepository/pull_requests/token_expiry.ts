@@ -39,6 +39,6 @@ export function describeExpiry(
   if (now < expiresAt - WARNING_MS) return undefined;
   const message =
     `The token in Secret ${secret} ${now < expiresAt ? "expires" : "expired"} at ${rfc3339(expiresAt)}; ` +
-    'put a new one there, or run "convoy bootstrap" with it in CONVOY_GIT_TOKEN';
+    'put a new token in the Secret, or run "convoy bootstrap" with the new token in CONVOY_GIT_TOKEN';
   return { status: "True", reason: "TokenExpires", message };
 }

@@ -50,14 +50,14 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   const failed = isApproval ? findFailedStep(set, revision, step) : undefined;
   if (failed) {
     return `cannot promote revision "${revision}", which has failed in ${describeStep(set, failed)}; ` +
-      "convoy status shows the cause. Approve a fix, or this revision once that step has recovered";
+      "convoy status shows the cause. Approve a fix, or approve this revision after that step recovers";
   }
   if (request.skip && (getRevision(set, revision)?.passedSteps ?? 0) >= step && !findSkip(set.spec, step, revision)) {
-    return `has no need to skip ${describeStep(set, step)}, which revision "${revision}" has passed`;
+    return `does not need to skip ${describeStep(set, step)}: revision "${revision}" has already passed it`;
   }
   if (isDiscardedFromStep(listSteps(set)[step - 1], getRevision(set, revision))) {
     return `has discarded revision "${revision}" from ${describeStep(set, step)} at the end of a rollback. ` +
-      "Approve a later one, or name this one as the fix with convoy unpin --revision";
+      "Approve a later revision, or name this revision as the fix with convoy unpin --revision";
   }
   if (canReachStep(set, revision, step)) return { step, revision };
   const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
@@ -155,7 +155,7 @@ function selectSkip(set: SetState, request: ApprovalRequest, now: number): Selec
   if (typeof step === "string") return step;
   if (waive !== undefined && !findCheck(step)) return `has no check "${waive}" in ${describeStep(set, step)}`;
   if (listActivePins(set, now).some((pin) => pin.step === step)) {
-    return `has a pin on ${describeStep(set, step)}, which promotes nothing: remove the pin first`;
+    return `has a pin on ${describeStep(set, step)}, and a pinned step cannot promote a revision: remove the pin first`;
   }
   const { state = "Pending", revision, nextRevision, failedRevision, passed, trigger } = steps[step - 1] ?? {};
   const current = state === "RolledBack" ? failedRevision : state === "Pending" ? undefined : revision;

@@ -31,7 +31,7 @@ export function suggestSetCommands(set: ReleaseSet, now: number, only?: number):
     return [{ command: "convoy check", purpose: "if this persists, check that all roles are running" }];
   }
   if (condition!.reason === "PinOutdated") {
-    return [{ command: `convoy unpin ${target}`, purpose: "or undo the change of the steps" }];
+    return [{ command: `convoy unpin ${target}`, purpose: "remove the pin, or else revert the edit of the steps" }];
   }
   const rank = ({ reason }: StepStatus): number => reason === condition!.reason ? 0 : 1;
   // A step that was skipped, or that continues after failures, is done although a cluster has failed.
@@ -55,7 +55,7 @@ function suggestWithoutSource(set: ReleaseSet, now: number, only: number | undef
     const rollback = step === (only ?? step) && trigger !== "Pin" && ownClusters !== 0 && planRollback(set, step, now);
     if (typeof rollback !== "object") return [];
     const command = `convoy rollback ${target}${formatStepFlags(set, step, rollback.revision)}`;
-    return { command, purpose: "if its version is bad, go back, which needs no source" };
+    return { command, purpose: "roll back if the version is bad; this works without the source" };
   }).reverse();
 }
 
@@ -100,8 +100,14 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
         ...!status.withheld
           ? []
           : set.spec.strategy.steps?.[step - 1]?.approval === "Required"
-          ? [run("diff", "", "review what would return, and push a fix")]
-          : [run("unpin", formatStepFlags(set, step, nextRevision), "name it as the fix, if it needs no further one")],
+          ? [run("diff", "", "review the rolled-back changes that it would redeploy, and push a fix")]
+          : [
+            run(
+              "unpin",
+              formatStepFlags(set, step, nextRevision),
+              "name this revision as the fix, if no other fix is needed",
+            ),
+          ],
         run(
           "approve",
           formatStepFlags(set, step, nextRevision),

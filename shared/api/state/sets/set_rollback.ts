@@ -80,7 +80,7 @@ function planPreviousReturn(set: SetState, steps: number[], positions: readonly 
   if (!isRetained(set, target)) {
     return `revision ${
       describeRevision(set, target.revision)
-    } is no longer retained. Revert its successors in the source instead`;
+    } is no longer retained. Revert the later changes in the source instead`;
   }
 
   const returned = positions.flatMap(({ record, isReturned }) => isReturned ? Object.keys(record.clusters) : []);

@@ -57,7 +57,7 @@ async function readDecision(response: TransportResponse): Promise<boolean> {
 
 function forbidden(as: string, user: string): TransportResponse {
   const message = `the kubeconfig acts as "${as}", which may not impersonate "${user}": ` +
-    "give it that permission, or remove the ServiceAccount from the Release or Grant";
+    `give "${as}" that permission, or remove the ServiceAccount from the Release or Grant`;
   const body = JSON.stringify(failure(403, "Forbidden", message).status);
   return {
     status: 403,

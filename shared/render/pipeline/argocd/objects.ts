@@ -55,7 +55,7 @@ export function findIgnoredNulls({ files, values }: HelmJob, output: HelmOutput)
   if (ignored.length === 0) return [];
   const names = formatNames(ignored.map((path) => path.join(".")), 10);
   const wording = " removes the dependency's default in Argo CD before 3.5, but not in Convoy: " +
-    "move it to a file in helm.valueFiles";
+    "move the null to a file in helm.valueFiles";
   return [createProblem("values.yaml", 0, words`null at ${names}${own(wording)}`)];
 }
 

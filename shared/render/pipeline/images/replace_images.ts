@@ -161,10 +161,15 @@ function createAmbiguityError(variants: readonly Reference[], entries: readonly 
 
 function createNote(image: SelectedImage, used: readonly SelectedImage[]): RenderProblem {
   const replaced = image.replaces ?? image.image;
-  let cause = words`no container has the image "${replaced}": set its replaces`;
-  if (image.assign?.length) cause = words`no object contains the selected tag or digest: correct its assign`;
-  else if (used.some((other) => normalizeImageName(other.replaces ?? other.image) === getReplacedName(image))) {
+  let cause = words`no container has the image "${replaced}": set the entry's replaces field`;
+  if (image.assign?.length) {
+    cause = words`no object contains the selected tag or digest: correct the entry's assign field`;
+  } else if (used.some((other) => normalizeImageName(other.replaces ?? other.image) === getReplacedName(image))) {
     cause = words`every container with the image "${replaced}" has the tag of another entry: correct the tags`;
   }
-  return createProblem("", 0, words`spec.images[name=${image.name}] has no effect, because ${cause}, or remove it`);
+  return createProblem(
+    "",
+    0,
+    words`spec.images[name=${image.name}] has no effect, because ${cause}, or remove the entry`,
+  );
 }

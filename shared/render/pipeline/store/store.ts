@@ -360,6 +360,6 @@ async function readRender(
 }
 
 function damagedError(renderRef: string, reason: string, options?: ErrorOptions): RenderStoreError {
-  const remedy = "delete the Render and request a sync of its Release, which may replace generated passwords";
+  const remedy = "delete the Render and request a sync of its Release. The sync may replace generated passwords";
   return new RenderStoreError("Damaged", `Cannot read the render ${renderRef}: ${reason}; ${remedy}`, options);
 }

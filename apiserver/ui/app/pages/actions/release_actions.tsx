@@ -218,7 +218,10 @@ function unpin(release: Release, active: RenderRow): Action {
     // While the Release is paused, status.next refers to the pin and not to the source.
     preview: () =>
       release.spec.suspend
-        ? { summary: "Follows the source again. The preview of Unpause then shows what changes." }
+        ? {
+          summary:
+            "Follows the source again. The Release is paused, so choose Unpause afterwards to preview the changes.",
+        }
         : {
           summary: (
             <>

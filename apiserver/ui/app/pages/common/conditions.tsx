@@ -136,7 +136,7 @@ export function Conditions(
             {condition && (condition.status !== "Unknown" || isOutdated) && (
               <p class="muted small">
                 Changed <Time at={condition.lastTransitionTime} />
-                {isOutdated && " · before the last change of the settings"}
+                {isOutdated && " · not updated since the settings changed"}
               </p>
             )}
           </section>

@@ -88,7 +88,7 @@ function Details({ plan }: { plan: Plan }): JSX.Element {
       {isPlanOutdated(plan, repository) && (
         <Banner tone="stale">
           Outdated: the repository is no longer at the base commit of this plan, so a merge can have another effect.
-          {hasFiles && " It has local files, so plan it again from your working copy."}
+          {hasFiles && " The plan includes local files, so run it again from your working copy."}
         </Banner>
       )}
       {status?.result

@@ -55,7 +55,7 @@ export function findBlock(release: Release): Notice | undefined {
   if (awaitsFirstPush(release)) return { title: "Waiting", tone: "progress", message: describeFirstPush(release) };
   if (reason === "PruneBlocked") {
     const message =
-      "The source has dropped more objects than the prune limit allows, so their deletion needs a confirmation";
+      "More objects were removed from the source than the prune limit allows, so their deletion needs a confirmation";
     return { title: "Unpruned", tone: "warn", message, actionId: "prune" };
   }
   if (status === "False" && isObservedApplication(release)) return { title: "Uncompared", tone: "warn", message };

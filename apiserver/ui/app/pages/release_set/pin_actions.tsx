@@ -140,7 +140,7 @@ function requestPin(
     isUrgent: true,
     hasReason: true,
     preview: (form) => ({
-      summary: "This version needs no approval, checks or window. " +
+      summary: "This version is deployed without waiting for approvals, checks or deployment windows. " +
         "The clusters get no other version until the pin is removed or expires.",
       inputs: (
         <>

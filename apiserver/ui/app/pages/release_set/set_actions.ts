@@ -49,7 +49,7 @@ function sync(set: ReleaseSet): Action {
     basis: listSteps(set).map(({ failedRevision }) => failedRevision),
     preview: () => ({
       summary: "Fetches the sources now. A new version goes through the steps and their approvals. " +
-        "Without one, it retries what has failed.",
+        "If there is no new version, the sync retries what has failed.",
     }),
     body: () => ({}),
   };

@@ -92,7 +92,7 @@ export function reportPullRequests(set: Fields, { branch, differences }: PullReq
   if (spec["createNamespace"]) {
     set.note(
       "template",
-      "as in Argo CD, the namespace stays: set createNamespace.deletionPolicy: Delete to delete it",
+      "as in Argo CD, the namespace stays after the pull request is closed: set createNamespace.deletionPolicy: Delete to delete it",
       "Minor",
     );
   }
