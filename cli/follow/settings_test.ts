@@ -173,7 +173,7 @@ Deno.test("a stopped object that has left Git with its parent is no entry point"
     const entries = new EntryPoints(request, { objects: live.map(withoutStop), unreadable: new Map(), stopped });
     const names = entries.buildSettings(URL, "main", true).objects.map((one) => getField(one, "metadata", "name"));
     assert.deepEqual(names.filter((name) => name !== "flux-system"), expected);
-    assert.equal(/have left Git: .*\/left/.test(entries.describe()), JSON.stringify(live).includes("left"));
+    assert.equal(/were removed from Git: .*\/left/.test(entries.describe()), JSON.stringify(live).includes("left"));
   }
 });
 

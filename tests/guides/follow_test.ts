@@ -70,7 +70,7 @@ Deno.test("guide: follow an Argo CD repository", async () => {
   assert.match(exported, /kind: Application\n/);
   assert.match(
     await guide.sh("convoy bootstrap --from argocd --cluster prod --target-context staging || true"),
-    /is another cluster/,
+    /does not point to Cluster/,
   );
 });
 

@@ -127,7 +127,7 @@ Deno.test("convoy switch with Flux on a simulated cluster", async (t) => {
 
   await t.step("--finish keeps an object that is needed, would be created again, or has been resumed", async () => {
     assert.match(await convoySwitch(1, "--finish", "infra"), /Remove .*infra from the healthChecks of .*watcher/);
-    assert.match(await convoySwitch(1, "--finish", "db"), /from the source of .*charts.*web could not go back/s);
+    assert.match(await convoySwitch(1, "--finish", "db"), /from the source of .*charts.*web could not return to Flux/s);
     await patch(KUSTOMIZATIONS, "charts", { status: { inventory: { entries: [] } } });
     await patch(HELM_RELEASES, "web", { spec: { suspend: false } });
     assert.match(await convoySwitch(1, "--finish", "web"), /has been resumed/);

@@ -420,7 +420,7 @@ subjects: [{kind: ServiceAccount, name: app, namespace: default}, {kind: Service
       notes[0]!.message,
       /^Application "\[redacted\]": this app .* root \(convoy bootstrap --from argocd\)$/,
     );
-    assert.match(notes[1]!.message, /^the chart's generated values stay, whereas Argo CD generates new ones/);
+    assert.match(notes[1]!.message, /^Convoy keeps the chart's generated values, whereas Argo CD generates new ones/);
   },
 
   "the wording of a problem is not redacted, even if a Secret has its words": async ({ render }) => {

@@ -268,7 +268,7 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
 
   await step("the root returns to Flux, which keeps what Git has now", async () => {
     const pods = await listPods();
-    assert.match(await convoySwitch("prod --back"), /have left Git, and stay stopped.*HelmRelease shop\/mail/);
+    assert.match(await convoySwitch("prod --back"), /were removed from Git, and stay stopped.*HelmRelease shop\/mail/);
     assert.deepEqual(await listPods(), pods);
     await push({
       ...chart("web", "6"),

@@ -133,7 +133,7 @@ testFollowing("Flux never evaluates a readyExpr on a stopped object", FLUX_REPOS
   assert.match(await cluster.switch("cart", 1), /default\/pay would stall, because its readyExpr .* switch it first/);
   assert.deepEqual(await cluster.listSuspended(), []);
   await cluster.switch("cart pay");
-  assert.match(await cluster.switch("pay --back", 1), /default\/pay would stall.* return that first/);
+  assert.match(await cluster.switch("pay --back", 1), /default\/pay would stall.* return that object to Flux first/);
   assert.deepEqual(await cluster.listSuspended(), ["cart", "pay"]);
   await cluster.switch("cart --back");
   await cluster.switch("cart");

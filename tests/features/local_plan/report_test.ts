@@ -160,7 +160,7 @@ Deno.test("--output-dir has the masked manifests of the affected applications, a
 
   await clone.write({ "cart/secret.yaml": null, "pay/secret.yaml": secret });
   await Deno.writeTextFile(pay, "mine");
-  assert.match((await run()).err, /application-pay\.yaml: it is no output of Convoy/);
+  assert.match((await run()).err, /application-pay\.yaml: the existing file was edited or not written by Convoy/);
   await Deno.rename(pay, join(dir, "mine.yaml"));
   assert.equal((await run()).code, 1);
   assert.deepEqual([cart, pay, join(dir, "mine.yaml")].map(existsSync), [false, true, true]);

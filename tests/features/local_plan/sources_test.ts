@@ -361,7 +361,7 @@ Deno.test("a new public address is fetched without a flag, but also without the 
   await user.clone.write(fromRepository("shop", toPublic(open), "1.0.0"));
   await user.check(0, /image: app:1/);
   await user.clone.write(fromRepository("shop", toPublic(locked), "1.0.0"));
-  await user.check(2, /got no credentials.*--allow-host charts\.invalid/);
+  await user.check(2, /no credentials were sent.*--allow-host charts\.invalid/);
   assert.deepEqual(locked.authorizations, [undefined]);
   await user.check(0, /image: app:1/, "--allow-host", "charts.invalid");
 });

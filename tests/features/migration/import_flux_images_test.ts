@@ -168,7 +168,9 @@ const KEPT: Record<string, [RegExp, Record<string, string>, Options?]> = {
     }, GIT),
   }, { automation: { git: { push: { branch: "${BRANCH}" } } } }],
   "excluded tags": [/exclusionList/, {}, { repository: { exclusionList: ["1.0.1"] } }],
-  "a mirror": [/scans another image/, { "apps/web.yaml": marked(deployment("web", "mirror.io/web:1.0.0<web:tag>")) }],
+  "a mirror": [/scans an image other than/, {
+    "apps/web.yaml": marked(deployment("web", "mirror.io/web:1.0.0<web:tag>")),
+  }],
   "an unmarked use": [/would start to follow/, { "apps/old.yaml": marked(deployment("old", `${WEB}:0.9.0`)) }],
   "an unmarked container without a tag": [/would start to follow/, { "apps/old.yaml": marked(deployment("old", WEB)) }],
   "a use outside an image field": [/only to images/, {
@@ -193,7 +195,7 @@ Deno.test("a marker that an overlay overrides, or that is inside a string, follo
     ...overlay({ images: [{ name: WEB, newTag: "0.9.0" }] }),
   }, { apps: { patches: [{ patch: marked({ ...deployment("web", ""), spec: { tag: "1.0.0<web:tag>" } }) }] } });
   assert.equal(listImages(result), undefined);
-  assert.match(result.err, /does not reach anything that is deployed.*base\/web\.yaml/);
+  assert.match(result.err, /is not used by anything that is deployed.*base\/web\.yaml/);
   assert.match(result.err, /Flux does not update a marker inside a string/);
 });
 
@@ -241,5 +243,5 @@ Deno.test("reports a marker whose field is unknown because of nonstandard YAML",
   }  suspend: false\n  dependsOn: [\n]\n`;
   const result = await importApps({ "apps/web.yaml": release.replace("tag:", 'text: "a\nb"\n    tag:') });
   assert.ok(result.releases["prod-web-chart"], result.err);
-  assert.match(readSection(result, "Can change"), /field of a Flux marker is unknown/, result.err);
+  assert.match(readSection(result, "Can change"), /cannot tell which field a Flux marker updates/, result.err);
 });

@@ -192,7 +192,7 @@ Deno.test("Convoy takes over only after Argo CD has stopped, and only if the clu
   await editMap(argo, "1");
   await argo.system.advance(10);
   await argo.execute("switch api --yes --timeout 5", 1);
-  assert.match(await argo.run("switch api --dry-run"), /unfinished, so neither tool may be updating/);
+  assert.match(await argo.run("switch api --dry-run"), /unfinished, so it is possible that neither tool updates/);
 });
 
 Deno.test("a dependency that waits for its first sync switches before its dependent", async () => {

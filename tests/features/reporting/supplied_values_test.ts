@@ -341,7 +341,7 @@ testFleet("a rollback of values in the hub says that their readers need one too"
   await fleet.commit(onCluster("two"));
   await fleet.expect({ chart: "two -" }, 10);
   assert.match(await fleet.output("rollback config --wait"), /warning: .*Roll them back too/);
-  await fleet.until(() => fleet.describe(RELEASES, "chart", "Applied"), /It is pinned: revert/);
+  await fleet.until(() => fleet.describe(RELEASES, "chart", "Applied"), /The parent is pinned: revert/);
   assert.doesNotMatch(await fleet.output("rollback chart --wait"), /warning|error/);
   assert.equal(await fleet.read("chart"), "one -");
 });

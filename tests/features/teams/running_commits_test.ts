@@ -82,7 +82,7 @@ const HISTORIES: [title: string, subject: keyof typeof SUBJECTS, steps: Step[]][
     ...Array.from({ length: 11 }, () => ["pin web --revision NEWEST --wait", "pin web --revision FIRST --wait"]).flat(),
     GONE,
     "FORGET",
-    [1, "unknown", "Unknown", /too old/],
+    [1, "unknown", "Unknown", /records do not go back far enough/],
     "pin web --revision NEWEST",
     [2, "deployed", "Deployed"],
   ]],

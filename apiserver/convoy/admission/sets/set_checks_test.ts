@@ -42,7 +42,7 @@ Deno.test("ReleaseSet: a malformed check is rejected with its field and the fix"
     [query('errors{cluster="${{ clutser.name }}"}'), /^prometheus.query: .*Unknown variable: clutser/],
     [query('errors{app="${{ item.name }}"}'), /^prometheus.query: an expression can read only cluster/],
     [{ delay: "10m" }, /^delay: must be shorter than the step's soak of 10m/],
-    [{ interval: "5m" }, /^interval: must fit 3 times/],
+    [{ interval: "5m" }, /^interval: must allow 3 samples/],
     [{ maxFailures: 20 }, /^maxFailures: must be less than the 20 samples/],
     [{ when: "Before", delay: "1m" }, /^delay: applies only during the soak/],
   ];
