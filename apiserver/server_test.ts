@@ -140,7 +140,8 @@ Deno.test("each built-in identity has only the permissions that its loops need",
     // The controller manager creates Releases on behalf of ReleaseSets.
     assert.equal(await getStatusCode(observer.create(RELEASES, release("other"))), 403);
     assert.equal(await getStatusCode(manager.create(RELEASES, release("other"))), 200);
-    // It creates the Secret with the entry values of an old root, but changes none.
+    // The controller manager may create a Secret here, to move entry point values out of an old root Release. It may
+    // not update or delete Secrets.
     assert.equal(await getStatusCode(manager.create(SECRETS, secret("root-entry-values"))), 200);
     assert.equal(await getStatusCode(manager.update(SECRETS, secret("s"))), 403);
     assert.equal(await getStatusCode(manager.delete(SECRETS, { name: "s", namespace: "default" })), 403);

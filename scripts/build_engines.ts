@@ -42,7 +42,7 @@ const PATCHES: Record<string, Patch[]> = {
   ],
   "template/template.go": [["parse.Parse(t.name,", "parseCached(t.name,"]],
   "vendor/github.com/Masterminds/sprig/v3/functions.go": [USE_TEMPLATE_COPY],
-  // `deepCopy .` copies all of a chart's files, and would visit each byte by reflection.
+  // Copy byte slices in one step. `deepCopy .` copies all of a chart's files, and would visit each byte by reflection.
   "vendor/github.com/mitchellh/copystructure/copystructure.go": [[
     "newS = wrapPtr(reflect.MakeSlice(s.Type(), s.Len(), s.Cap()))",
     "$&; if s.Type().Elem().Kind() == reflect.Uint8 { reflect.Copy(newS.Elem(), s) }",
@@ -51,7 +51,7 @@ const PATCHES: Record<string, Patch[]> = {
     "if err := sw.Slice(v); err != nil {",
     "err := sw.Slice(v); if v.Type().Elem().Kind() == reflect.Uint8 { v = v.Slice(0, 0) }; if err != nil {",
   ]],
-  // A draft's metaschema is compiled when a values schema uses it, instead of all five at the start.
+  // Compile the metaschema of a JSON Schema draft on first use, instead of compiling all five at startup.
   "vendor/github.com/santhosh-tekuri/jsonschema/v6/draft.go": [
     ["func init() {", "func (d *Draft) compile() { if d.sch != nil { return }"],
     ["[]*Draft{Draft4, Draft6, Draft7, Draft2019, Draft2020}", "[]*Draft{d}"],
@@ -106,7 +106,10 @@ async function updateFile(path: string, generate: () => Uint8Array): Promise<voi
   Deno.exitCode = 1;
 }
 
-/** Compression is slow and depends on the library's version, so the uncompressed contents are compared. */
+/**
+ * Writes `content` compressed, unless the file already has it. The uncompressed contents are compared, because
+ * compression is slow and its output depends on the library's version.
+ */
 async function updateCompressed(path: string, content: Uint8Array): Promise<void> {
   const committed = await Deno.readFile(path).then((data) => zstdDecompressSync(data), () => undefined);
   if (!committed?.equals(content)) await updateFile(path, () => compress(content));
@@ -244,7 +247,7 @@ function digest(data: Uint8Array): string {
   return createHash("sha256").update(data).digest("hex");
 }
 
-/** With its size in the header, a file is decompressed straight into the output, without a buffer for the window. */
+/** Compresses with zstd. The header has the size, so the decoder can write to its output without a window buffer. */
 function compress(data: Uint8Array): Uint8Array {
   // Deno's types lack `pledgedSrcSize`, so they reject it in a literal argument.
   const options = { pledgedSrcSize: data.length, params: { [constants.ZSTD_c_compressionLevel]: 19 } };

@@ -4,8 +4,8 @@ import { findFiles } from "./repository.ts";
 import { estimateSeconds, findServiceSuite, getTime } from "./test_suites.ts";
 
 /**
- * The number of CI turns in one rotation. It is not a multiple of three, so that each file eventually runs in all three
- * restart modes.
+ * The number of CI runs (turns) over which the test files are spread. It is not a multiple of three, so that each file
+ * eventually runs in all three restart modes (see `CONVOY_RESTART`).
  */
 export const TURNS = 11;
 

@@ -98,7 +98,7 @@ function loopStatus(type: "InSync" | "Healthy"): PrinterColumn {
   };
 }
 
-/** No path can compute it, so a CustomResourceDefinition lacks it. */
+/** The State column. JSONPath cannot compute its value, so the CustomResourceDefinition does not have this column. */
 const releaseState: PrinterColumn = {
   ...column("State", ""),
   description: "The overall state, followed by flags such as Stopped, Pinned or Behind. It is computed on read.",

@@ -64,16 +64,22 @@ const ALL_SOURCES = {
 };
 
 /**
- * Responds with the fields of the source that describe the Release's own artifact. `part=values` selects its values
- * repository, and `part=images&registry=NAME` a registry of its images. `part=carried` adds the status fields of the
- * Release that follow from commits that do not affect it, because the paths that a commit changes are not shown.
- * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
- * `part=commit` responds with the commit that stands for `revision`. `step` adds its result up to that step, or with 0 in the whole application.
- * `part=family` responds with the commit's result in the applications below a parent.
- * `part=gaps` responds with the applications below a parent that lack the commit on a cluster.
- * `part=changes` lists the commits between `from` and `revision`. `part=report` responds with where `revision` is in all
- * applications that the user may read. `part=merge` responds with the commit that has brought `revision` from another branch.
- * `part=commits` responds with the recent commits that match `search`.
+ * Serves `releases/source`. By default, it responds with the fields of the source that describe the Release's own
+ * artifact. The query parameter `part` selects another response:
+ * - `values`: the same fields for the Release's values repository.
+ * - `images`: the same fields for the image registry that `registry` names.
+ * - `carried`: the default response, plus the status that the Release will record for fetched commits that do not
+ *   affect it. Clients cannot compute this status, because the response omits the paths that a commit changes.
+ * - `supply`: why the values that other Releases supply at `revision` have not reached this Release, or the Releases
+ *   that match the label selector `releases`.
+ * - `commit`: the commit under which the application records the result of `revision`. `step` adds that result up to
+ *   the given step, or for the whole application if it is 0.
+ * - `family`: the commit's result in the applications below a parent.
+ * - `gaps`: the applications below a parent that lack the commit on a cluster.
+ * - `changes`: the commits between `from` and `revision`.
+ * - `report`: the state of `revision` in all applications that the user may read.
+ * - `merge`: the commit that merged `revision` from another branch.
+ * - `commits`: the recent commits that match `search`.
  */
 export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer, clock: Clock): ReadHandler {
   const connect = connectLazily(api);

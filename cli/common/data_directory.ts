@@ -10,7 +10,10 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 export const DEFAULT_DATA_DIR = ".convoy";
 export const DEMO_DATA_DIR: string = join(DEFAULT_DATA_DIR, "demo");
 
-/** Tells a user how to select Convoy's API server. Commands never choose the demo's, which would hide a real one. */
+/**
+ * Tells a user how to select Convoy's API server. Commands never select the demo's server automatically, because it
+ * would take the place of a real one.
+ */
 export function suggestKubeconfig(): string {
   const demo = join(DEMO_DATA_DIR, "kubeconfig");
   return `pass --kubeconfig or set CONVOY_KUBECONFIG ${
@@ -117,7 +120,7 @@ function hideFromGit(path: string): void {
     if (basename(path) !== DEFAULT_DATA_DIR && fs.readdirSync(path).length > 0) return;
     fs.writeFileSync(join(path, ".gitignore"), "*\n", { flag: "wx", mode: 0o600 });
   } catch {
-    // Convoy also runs with a directory that it cannot list or write.
+    // Ignore the error, because Convoy can run with a directory that it cannot list or write.
   }
 }
 

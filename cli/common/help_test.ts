@@ -34,7 +34,7 @@ Deno.test("the examples of every command are valid command lines", async () => {
   const lines = [...script.matchAll(/\bconvoy ((?:"[^"]*"|'[^']*'|[^|>)\n])+)/g)].map(([, line]) => line!);
   assert.ok(lines.length > 50);
   for (const line of lines) {
-    // HEAD needs a Git checkout, which a copy of the source is not.
+    // Replace HEAD with a hash. Resolving HEAD needs a Git checkout, and the tests may run in a plain copy.
     const words = line.replace("--revision HEAD", "--revision 0123abc").match(/(?:"[^"]*"|'[^']*'|\S)+/g)!;
     const args = words.map((word) => word.replace(/["']/g, ""));
     await assert.doesNotReject(program.parseAsync(args, { from: "user" }), `convoy ${line}`);

@@ -31,7 +31,7 @@ export interface FollowedApplications {
   switched: number;
   /** The names of the applications that no tool deploys (`Neither`), or whose deployer is not known (`Unknown`). */
   deployers: Record<Exclude<Deployer["type"], "Tool" | "Convoy">, string[]>;
-  /** Switched applications that Argo CD or Flux has taken again, although nobody ran `convoy switch --back`. */
+  /** Switched applications that Argo CD or Flux manages again, although nobody ran `convoy switch --back`. */
   returned: { name: string; message: string }[];
   /** The number of those that match Git and are healthy. */
   ready: number;

@@ -2,7 +2,10 @@
 import type { ConvertSettings } from "../../shared/api/mod.ts";
 import { UsageError } from "../common/output.ts";
 
-/** Returns the value of `render.convert.plugins`, or undefined without a flag. @throws UsageError */
+/**
+ * Parses the `--plugin` flags into the value of `render.convert.plugins`. Returns undefined if there are none.
+ * @throws UsageError
+ */
 export function parsePlugins(flags: readonly string[] = []): ConvertSettings["plugins"] {
   if (flags.length === 0) return undefined;
   return Object.fromEntries(flags.map((flag) => {

@@ -80,7 +80,7 @@ export class AddressPolicy {
 
   /**
    * @param allowedHosts the values of `--allow-host`, as `HOST:PORT` or `HOST`. The latter allows every port
-   * @param searchBase lists the addresses in those files of the base commit that mention a host name
+   * @param searchBase searches the base commit for files that mention `hostname`, and lists the addresses in them
    */
   constructor(
     private readonly allowedHosts: readonly string[],

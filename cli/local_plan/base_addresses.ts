@@ -59,7 +59,7 @@ function listRemotes(kustomization: JsonValue): Found {
 function listSources(object: JsonValue): Found {
   if (!isObject(object)) return [];
   const { kind, spec = null } = object;
-  // A chart template with the kind OCIRepository has the fields of that source.
+  // A HelmRelease's `spec.chart` can have the kind OCIRepository, and then has the fields of an OCIRepository.
   if (kind === "HelmRelease") return listSources(getField(spec, "chart") ?? null);
   const url = String(getField(spec, "url"));
   if (kind === "GitRepository") return [toGitAddress(url)];

@@ -14,7 +14,7 @@ import { type ConvertedRoot, NAMESPACE } from "./conversions.ts";
 import type { Applier } from "./entry_points/entry_point.ts";
 
 /**
- * Creates the stand-in that answers a render's questions about its cluster.
+ * Creates a stand-in for the cluster, which gives a render its capabilities, ConfigMaps and Secrets.
  * @param given the objects of `--with`. They are used where Git lacks an object, or has it encrypted by SOPS
  */
 export function createStandIn(

@@ -27,7 +27,7 @@ export interface ConvertedRoot extends Record<PlanSide, ConvertedRepository> {
 
 /**
  * Converts a root at the base commit and in the working tree. A side that lacks the root has no applications. As on a
- * server, the conversion of the change gets the result for the base as its previous conversion.
+ * server, the result for the base is passed to the working tree's conversion as the previous result.
  */
 export async function convertRoot(
   root: LocalRoot,

@@ -71,8 +71,8 @@ export interface RegistryLocation {
 
 interface Download {
   /**
-   * Identifies the download. Those with equal keys run once, so both sides of a plan resolve a version range or a
-   * branch to the same files.
+   * Identifies the download. Downloads with equal keys run only once, so both sides of a plan resolve a version range
+   * or a branch to the same files.
    */
   key: unknown[];
   title: string;

@@ -49,7 +49,7 @@ export function createHub(roots: readonly ConvertedRoot[]): LocalHub {
       source: { git: { repository: REPOSITORY, path: "." } },
       allowEmpty: true,
     });
-    // Set the settings after validation, because the limits for a root on a server do not apply here.
+    // Add the conversion settings after validation, because a server's limits on them do not apply to a local plan.
     (root as unknown as Release).spec.render.convert = settings;
     return [root, ...base.objects.map((object) => admit(withOwnerLabel(object, root)))];
   });
@@ -97,7 +97,8 @@ export function admit(manifest: OutputObject): Unstructured {
   const object = cloneJson(manifest);
   const { kind, metadata, spec } = object;
   const origin = isRelease(object) ? readOrigin(object) : undefined;
-  // A server hides these ConfigMaps, because its users may not read the cluster. Here the user has supplied them.
+  // A server hides the values of `privateConfigMaps`, because its users may not read the cluster. Here the user has
+  // supplied those ConfigMaps.
   delete origin?.privateConfigMaps;
   if (origin?.differences) origin.differences = origin.differences.filter((text) => !concernsConvoy(text));
   const uid = sha256(`${kind} ${metadata.name}`).slice(0, 32);

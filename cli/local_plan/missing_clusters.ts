@@ -23,7 +23,7 @@ export function listMissingClusters(
   if (given.some(isCluster) || changed.every((path) => DOCUMENTATION.test(path))) return [];
   const names = roots.flatMap(({ base, merged }) => [base, merged]).flatMap(({ following }) => {
     const inputs = [...following.report.all.values()].map(({ from }) => from);
-    // Git may have the Secrets of only some clusters.
+    // Git may have the Secrets of only some clusters, so check for each ApplicationSet whether it generated anything.
     const served = new Set(
       inputs.some(isCluster) ? inputs.flatMap(({ parent }) => parent ? getObjectKey(parent.object) : []) : [],
     );

@@ -146,7 +146,7 @@ async function runEngine(
   onPredicted: (release: Release, rendered: RenderedChange) => void,
 ): Promise<{ report: PlanReport; expanded: ConvertedRoot[] }> {
   const { artifacts } = snapshots;
-  // Like that of a pull request, the Plan has no requester whose permissions would limit it.
+  // Like a pull request's Plan, this Plan has no requester whose permissions would limit it.
   const plan = {
     apiVersion: API_VERSION,
     kind: "Plan",
@@ -157,7 +157,7 @@ async function runEngine(
   const change = await createLocalSources(snapshots, { sources, allowedHosts, clock, onProgress }).open(plan, signal);
   if ("notFetched" in change) throw new Error(change.notFetched);
   using cleanup = new DisposableStack();
-  // Close the change here too, because after an abort the engine returns before it has done so.
+  // The engine also closes `change`, but after an abort it returns before doing so.
   cleanup.defer(() => change.close());
   const expanded = await Promise.all(converted.map((root) => expandSets(root, change, artifacts)));
   const roots = expanded.map(({ root }) => root);

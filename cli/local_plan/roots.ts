@@ -26,7 +26,10 @@ import { selectRevisions, selectUrls } from "./entry_points/identity.ts";
 import { contains, Repository } from "./entry_points/repository.ts";
 import type { Snapshots } from "./snapshots.ts";
 
-/** One cluster's installation of Argo CD or Flux. A side is unset if the change adds or removes it. */
+/**
+ * One cluster's installation of Argo CD or Flux. `base` is unset if the change adds the installation, and `merged` if
+ * the change removes it.
+ */
 export interface LocalRoot {
   /**
    * The root's name, which is a DNS label. It also names the cluster, except that `argocd` has the cluster

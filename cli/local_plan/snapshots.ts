@@ -110,7 +110,7 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
   };
 }
 
-/** Both lists are sorted. */
+/** Merges two lists of entries, which must both be sorted by path. */
 function mergeEntries(many: readonly TreeEntry[], few: readonly TreeEntry[]): Tree {
   const entries: TreeEntry[] = [];
   let next = 0;

@@ -56,7 +56,7 @@ interface LocalContext {
   missingDependencies: MissingDependencyCache;
   /** The GitRepository that the Plan names. */
   planned: GitRepository | undefined;
-  /** The keys of the sources with a Kustomize remote base that points to the branch into which the change is merged. */
+  /** The keys of the sources in which a Kustomize remote base points to the change's target branch. */
   dependents: Set<string>;
 }
 

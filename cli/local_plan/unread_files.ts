@@ -21,8 +21,8 @@ import type { Snapshots } from "./snapshots.ts";
 
 const MANIFEST = [/^apiVersion: *\S/m, /^kind: *\S/m, /^metadata:/m];
 /**
- * Matches the objects of Flux and Argo CD. They are skipped here, because the plan has a separate note for unreached
- * ones.
+ * Matches the objects of Flux and Argo CD. They are skipped here, because the plan has a separate note for those that
+ * no entry point reaches.
  */
 const TOOL_OBJECT = [/^apiVersion:.*\bfluxcd\./m, matchKinds("Application|ApplicationSet|AppProject")];
 

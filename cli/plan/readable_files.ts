@@ -59,8 +59,8 @@ export async function selectReadableFiles(
   }
 
   addNames(patterns.join("\n"));
-  // The parents and generators of Argo CD and Flux have no Release on the hub. So if a root follows one of these tools,
-  // all tracked files are searched for them, not only the changed ones.
+  // The parent applications and generators of Argo CD and Flux have no Release on the hub. So if a root follows one of
+  // these tools, search all tracked files for their definitions, not only the changed files.
   const parents = readers.some(({ render }) => render.convert) ? tracked : changed;
   parents.filter((path) => DATA_FILE.test(path) && definesApplications(path)).forEach(scan);
   for (const reader of queue.values()) {

@@ -99,7 +99,7 @@ export async function startLoops(
     credentialPlugins,
   };
   const connectTargets = (informers: InformerFactory) => createTargets({ ...targetOptions, informers, metrics });
-  // These connections report no metrics, because only the shard that owns a Cluster reports that Cluster's.
+  // These connections report no metrics, because a Cluster's metrics come only from the shard that owns it.
   const connectAll = () => createTargets({ ...targetOptions, informers });
   const sharedTargets = options.sharded ? undefined : connectTargets(informers);
   const shards: ShardCaches[] = [];

@@ -32,7 +32,7 @@ interface Problem {
 /**
  * Returns why a wait for the steps cannot succeed yet: a Release is unhealthy, its new Pods have not stayed up long
  * enough, or a step waits for a Cluster that does not exist. Returns undefined if none of these applies.
- * @param steps by default all
+ * @param steps the steps to check. By default, all steps are checked
  * @param revision if set, a Release that has moved on to a newer revision does not count
  */
 export async function checkSetHealth(

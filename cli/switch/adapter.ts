@@ -54,8 +54,8 @@ export interface Deployer {
 export interface SwitchContext {
   clock: Clock;
   /**
-   * Formats the switch record for the Deployer's annotation, and tells whether this run wrote the record on the
-   * cluster.
+   * Manages the switch record in the Deployer's annotation. It formats the record, and tells whether the record on the
+   * cluster was written by this run.
    */
   lease: RecordLease;
   /** The Releases that replace the Deployer, each with the objects that it observes or manages. */
@@ -74,7 +74,7 @@ export interface SwitchContext {
 export interface Part {
   /** Causes for refusing, each with its fix. Any of them prevents all steps of the command. */
   blockers?: string[];
-  /** What the user must change first, usually in Git. These also prevent all steps. */
+  /** The changes that the user must make first, usually in Git. Like `blockers`, they prevent all steps. */
   gitChanges?: string[];
   /** Consequences that the user should know before confirming. */
   notes?: string[];

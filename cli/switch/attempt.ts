@@ -14,7 +14,7 @@ import { recordToolCluster } from "./tool_cluster.ts";
 
 /** The time limit of a write that cleans up. It does not depend on `--timeout`, which may have caused the failure. */
 const CLEANUP_MS = 20_000;
-/** The time limit of a read whose failure does not keep the cleanup from continuing. */
+/** The time limit of a best-effort request during cleanup. If the request fails, the cleanup continues. */
 export const LOOKUP_MS = 5_000;
 
 export interface RunOptions {
@@ -42,8 +42,8 @@ export class Attempt {
   }
 
   /**
-   * Records which cluster runs the other tool, and marks the objects that an earlier run has stopped as in progress
-   * again.
+   * Records which cluster runs the other tool. It also takes over the switch records of objects that an earlier run has
+   * stopped, so that their switch shows as in progress again.
    */
   async begin(): Promise<void> {
     const { api, interruption, timeoutMs } = this.options;
@@ -103,8 +103,8 @@ export class Attempt {
   }
 
   /**
-   * Removes `until` from the switch records, to show that this run has ended. If that fails, it expires within a
-   * minute.
+   * Removes `until` from the switch records, to show that this run has ended. If the removal fails, `until` expires
+   * within a minute.
    */
   async end(): Promise<void> {
     this.stopRenewing();

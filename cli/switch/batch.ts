@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 
-/** A batch stops waiting for stuck applications when none has joined for this long. */
+/** If no application joins a batch for this long, the batch goes ahead without those that are still preparing. */
 const QUIET_MS = 10_000;
 /**
  * The longest time that an application waits for others. It is limited because no tool deploys the application

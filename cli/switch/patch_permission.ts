@@ -7,9 +7,9 @@ import type { ApiConnection } from "../common/connect.ts";
 import type { Member } from "./units.ts";
 
 /**
- * Whether a Release may patch the objects whose drift was estimated without a dry run. It sends an empty patch for each
- * as a dry run, because the stored estimate remains for minutes after the permission is granted. Returns false if the
- * cluster does not answer.
+ * Whether a Release may patch the objects whose drift was estimated without a dry run. The stored estimate remains for
+ * minutes after the permission is granted, so this tests the permission with an empty dry-run patch of each object.
+ * Returns false if the cluster does not answer.
  */
 export async function mayPatchObjects(api: ApiConnection, { release, inventory }: Member): Promise<boolean> {
   const estimated = inventory?.inventory?.filter(({ drift }) => drift?.estimated) ?? [];

@@ -52,8 +52,8 @@ export async function listReadOnlyBlockers(
 }
 
 /**
- * Waits until each application has been compared with its cluster, or until the comparisons stall. They can be missing
- * because the Cluster has just got write access.
+ * Waits until each application has been compared with its cluster, or until the comparisons stall. Comparisons can be
+ * missing because the Cluster has just been given write access.
  */
 export async function awaitFirstComparisons(
   api: ApiConnection,

@@ -3,7 +3,8 @@ import { SWITCH_RECORD } from "../../shared/api/mod.ts";
 import { keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 
 /**
- * The field manager of the switch. kustomize-controller leaves its fields alone, whereas it removes those of kubectl.
+ * The field manager of `convoy switch`. kustomize-controller keeps this manager's fields, whereas it removes the fields
+ * that kubectl has set.
  */
 export const SWITCH_MANAGER = "convoy-switch";
 

@@ -23,7 +23,7 @@ const MAX_RETURNING = 100;
 export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<void> {
   const { stages, action, groups, isPartial } = plan;
   if (stages.length > 0) options.io.printError(INTERRUPTION_WARNING);
-  // A finish, or its undoing, takes effect for all objects with one write to the root, so all groups share one Attempt.
+  // `--finish` and its undo take effect for all objects with one write to the root, so all groups share one Attempt.
   const whole = action === "Finish" || isPartial ? new Attempt(groups, options) : undefined;
   try {
     await whole?.begin();
@@ -39,7 +39,8 @@ export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<
     await whole?.end();
     throw error;
   }
-  // After a partial plan, do not mark the run as ended, because the second plan continues with the stopped objects.
+  // A partial plan is followed by a second plan, which continues with the stopped objects. So do not mark the run as
+  // ended.
   if (isPartial) whole?.stopRenewing();
   else await whole?.end();
 }
@@ -95,7 +96,7 @@ function getCommands({ root: key, action, isPartial }: RootPlan): Commands {
   const root = key.split("/")[1]!;
   if (action === "Finish") return { continue: `${root} --finish`, undo: () => `${root} --back` };
   if (isPartial) return { continue: `${root} --back`, undo: () => `${root} --finish` };
-  // Name the Releases if there are few, because an undo with the root's name would also undo those that have succeeded.
+  // Name the Releases if there are few, because an undo by the root's name would also revert the successful switches.
   const select = (releases: string[]): string =>
     releases.length > 0 && releases.length <= 10 ? releases.join(" ") : root;
   return action === "Back"

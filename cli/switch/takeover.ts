@@ -40,8 +40,8 @@ import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 /** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
 const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
 /**
- * Matches a root's warning about a global setting of Argo CD. It excludes settings for certain kinds, because each
- * Release that they affect has its own warning.
+ * Matches a root's warning about a global setting of Argo CD. It excludes settings that apply to specific resource
+ * kinds, such as health checks, because each affected Release has its own warning.
  */
 const GLOBAL_SETTING =
   /^ConfigMap \S+\/argocd-(cmd-params-)?cm\b(?!.*(health checks:|resource\.(customizations|(in|ex)clusions|compareoptions)))/;

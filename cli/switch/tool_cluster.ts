@@ -1,4 +1,4 @@
-/** Tells Convoy which cluster runs the other tool, so that the status of a Release can report a switch that is left unfinished. @module */
+/** Records which cluster runs the other tool, so that a Release's status can report an unfinished switch. @module */
 import { RELEASES, TOOL_CLUSTER } from "../../shared/api/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { SWITCH_MANAGER } from "./record.ts";

@@ -133,8 +133,8 @@ export function describeSkipped(revision: string, title: string, { replacedBy }:
 export class FamilyWait {
   #last: { progress: Progress<Success>; validUntil: number } | undefined;
   /**
-   * Maps each application to the start time of the rollout whose new Pods have yet to stay up. It is set once such Pods
-   * are all that the wait still needs.
+   * Maps each application to the start time of the rollout whose new Pods have yet to stay up. It is set once the wait
+   * is pending only because of these Pods.
    */
   #settling: Map<string, string> | undefined;
   #wasOnlySettling = false;

@@ -153,9 +153,9 @@ export async function waitForRollout(
 }
 
 /**
- * Returns the result of the awaited rollout if a later one started while its Pods had yet to stay up. This keeps
- * frequent commits from prolonging the wait. Returns undefined if no later rollout has started or one is a rollback, in
- * which case the caller uses the Release's conditions.
+ * Returns the result of the awaited rollout if a later rollout started before the awaited one's Pods had stayed up.
+ * This keeps frequent commits from prolonging the wait. Returns undefined if no later rollout has started, or if a
+ * later rollout is a rollback. The caller then uses the Release's conditions.
  */
 function judgeReplaced(before: Release, current: Release): Progress<Release> | undefined {
   const { history = [] } = current.status ?? {};

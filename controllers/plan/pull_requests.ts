@@ -121,8 +121,8 @@ function scheduleRenewal(plan: Plan, { base, readers, failures }: Basis, now: nu
   const { metadata, status } = plan;
   if (!status?.completionTime) return NEVER;
   const hasNewBase = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[PLAN_BASE];
-  // A Plan is not retried for a broken application. But that can be repaired outside Git, for example by creating a
-  // Secret, so plan again when the set of failing Releases changes.
+  // A Plan is not retried when an application is broken. But the application can be repaired outside Git, for example
+  // by creating a Secret, so plan again when the set of failing Releases changes.
   const mayBeRepaired = status.verdict === "Unavailable" && !isTransient(plan) &&
     failures !== metadata.annotations?.[KNOWN_FAILURES];
   const hasMoved = hasNewBase || mayBeRepaired || readers !== metadata.annotations?.[KNOWN_READERS];

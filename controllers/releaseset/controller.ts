@@ -130,8 +130,8 @@ function addEventHandlers(
     if (key) enqueue.addAfter(key, CLEANUP_DELAY_MS);
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };
-  // The set's own update of a Release triggers no reconcile, which would only report that the update has started. By
-  // the set's next poll, the update has often finished.
+  // When a set updates one of its Releases, the resulting event triggers no reconcile. That reconcile would only report
+  // that the update has started, and the update has often finished by the set's next poll.
   const isOwnWrite = (release: Release): boolean =>
     findOwningSets(sets, release).some((set) => reconciler.takeOwnWrite(set, release));
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
@@ -147,8 +147,8 @@ function addEventHandlers(
       // Only the sets that own or share this snapshot are enqueued. Any other set that names it notices the change at
       // its next poll.
       const owner = repository.metadata.annotations[SNAPSHOT_OWNER] ?? findOwningSets(sets, repository).map(keyOf)[0];
-      // A snapshot without a status enqueues nothing, because a set polls while it waits for the first fetch. Later,
-      // the set is enqueued with priority, so that its Releases need not wait for the snapshots of other sets.
+      // A snapshot without a status enqueues nothing, because a set polls while it waits for the first fetch. Once the
+      // snapshot has a status, its sets get priority, so that their Releases need not wait for other sets' snapshots.
       const isShared = isSharedSnapshot(repository);
       const users = isShared ? reconciler.snapshots.listUsers(repository) : [owner ?? []].flat();
       for (const key of repository.status ? users : []) enqueue.add(key, true);

@@ -50,8 +50,8 @@ export function describeObservedVersions(
   const redact = isSecret
     ? createRedactor({ hasSecretInputs: false, objects })
     : createRenderRedactor(release, [render]);
-  // If the Render has Secret inputs, a live tag that is not in the Render may be secret too. It is shown only if the
-  // tag of the same image is redacted neither in the Render nor in the previous status.
+  // If the Render has Secret inputs, a live tag that is not in the Render may be secret too. Show it only if that
+  // image's tag is public in the Render and is not redacted in the previous status.
   const hasPublicTag = (image: string): boolean => {
     const isPeer = (one: string): boolean => getName(one) === getName(image);
     const inGit = describePublicImages(rendered.filter(isPeer), ofRender).images;

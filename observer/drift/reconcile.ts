@@ -118,13 +118,13 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
     const { writer, clock, events } = this.deps;
     const rejection = readRejection(release, checked);
     const verdict = rejection.condition ?? computeInSyncCondition(release, checked, clock.now());
-    // The message about a rejected manifest already names its commit, so it gets the opinion only if the tool reports
-    // the Render as synced.
+    // `opinion` says whether Argo CD or Flux reports the revision as synced. The message about a rejected manifest
+    // already names its commit, so append the opinion to that message only if the tool reports the Render as synced.
     if (opinion && (!rejection.condition || cache.syncedRender === release.status?.next?.renderRef)) {
       verdict.message += `. ${opinion}`;
     }
-    // Objects that are in the Render are omitted. The tool may list one as unpruned only because it has not fetched the
-    // commit that adds it again.
+    // Omit objects that are in the Render. The tool may list such an object as unpruned only because it has not yet
+    // fetched the commit that adds the object again.
     const reported = release.status?.toolObject?.unpruned
       ?.filter((name) => checked.every(({ entry }) => formatEntry(entry) !== name));
     const unpruned = [...new Set([...removed?.existing.map(formatEntry) ?? [], ...reported ?? []])];

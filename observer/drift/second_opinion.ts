@@ -16,8 +16,8 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { EntryDrift } from "./condition.ts";
 
 /**
- * How far Argo CD or Flux is with a revision. `Behind` means that the tool has not deployed it, and `Unknown` that it
- * may have.
+ * The progress of Argo CD or Flux with a revision. `Behind` means that the tool has not deployed the revision, and
+ * `Unknown` that it may have.
  */
 type ToolProgress = "Synced" | "Behind" | "Unknown";
 

@@ -1,9 +1,9 @@
 /**
  * Finds the Argo CD or Flux object that an observing Release replaces, if no root Release names that object.
  *
- * Releases and the tool's objects are matched by index keys, called *marks*. A mark names a Release, which a switch
- * records on the tool's object, or something that both deploy: a Kubernetes object or a Helm release. A watch event
- * updates only the marks of its own object.
+ * Releases and the tool's objects are matched by index keys, called *marks*. A mark is either the key of a Release,
+ * which `convoy switch` records on the tool's object, or the ID of a Kubernetes object or Helm release that both
+ * deploy. A watch event updates only the marks of its own object.
  * @module
  */
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";

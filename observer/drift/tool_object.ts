@@ -273,7 +273,8 @@ class ToolObjectReconciler {
       const found = await watches.search(reader, listReleaseMarks(release, inventory));
       if (found.some(({ kind }) => kind === "pending")) return {};
       const objects = found.flatMap((one) => getObject(one) ?? []);
-      // If several objects match, a stopped one is reported, because neither tool deploys its part of the application.
+      // If several objects match, prefer one that a switch has stopped. Neither Convoy nor the tool deploys that
+      // object's part of the application.
       const object = objects.find(isSwitched) ?? objects[0];
       if (!object) return found.length > 0 ? unreadable(describeDeniedWatch(name)) : { result: null };
       if (!await mayRead(toEntryKey(object), object)) return unreadable(describeDeniedGrant(name));
@@ -353,8 +354,8 @@ function describeConverted(
   // A root does not convert the children that an application has in another repository.
   const isParent = !own ||
     (hasChildren(own) && release.spec.source.git?.repository === root.spec.source.git?.repository);
-  // If an incomplete finish of the migration has stopped a parent, that parent is reported, because only a command for
-  // the whole root gets the application deployed again.
+  // If finishing the migration stopped a parent but did not complete, report that parent. Only a command for the whole
+  // root then gets the application deployed again.
   const parent = !release.spec.observeOnly
     ? undefined
     : isParent
@@ -377,7 +378,7 @@ function describeConverted(
 /** Returns the revision that the cluster had when Convoy first saw that the tool's object was stopped. */
 function findDeployedRevision(release: Release): string | undefined {
   const { toolObject, next } = release.status ?? {};
-  // Once Convoy deploys the Release, its history shows what the cluster has.
+  // Only an observing Release needs this. Once Convoy deploys the Release, its history shows the deployed revision.
   if (!release.spec.observeOnly) return undefined;
   if (toolObject?.state === "Stopped" || toolObject?.state === "Detached") return toolObject.revision;
   return summarizeRelease(readReleaseState(release)).flags.includes("Matching") ? next?.revision : undefined;

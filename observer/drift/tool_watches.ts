@@ -48,8 +48,8 @@ export class ToolWatches {
   }
 
   /**
-   * Returns the objects that match one of these marks, which are the index keys of {@link ToolIndex}. It adds a result
-   * for each kind whose watch has not synced or has failed.
+   * Returns the Argo CD or Flux objects that match one of `marks`, which are index keys of {@link ToolIndex}. The list
+   * also has one entry for each kind whose watch has failed or has not synced.
    * @throws TargetError
    */
   async search(reader: Release, marks: string[]): Promise<Observation[]> {
@@ -58,7 +58,7 @@ export class ToolWatches {
     this.#named.detach(key);
     const target = await this.targets.get(namespace, name);
     const kinds: EntryKey[] = [];
-    // Kinds that the cluster does not serve are skipped, or their watches would be retried while the Release observes.
+    // Skip the kinds that the cluster does not serve. Their watches would be retried as long as the Release observes.
     for (const [kind, group] of DEPLOYER_GROUPS) {
       if (await target.resourceFor({ group, kind })) kinds.push({ group, kind, namespace: "", name: "" });
     }

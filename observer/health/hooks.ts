@@ -21,7 +21,10 @@ import { observeEntry, readEntry } from "./observe.ts";
 /** The record of a hook whose object has been created. */
 export type StartedHook = HookRecord & { renderRef: string; startedAt: string };
 
-/** The state of a hook, the object that it was assessed from, and the ms after which it can change without an event. */
+/**
+ * The state of a hook, and the object that it was assessed from. `after` is the delay in ms until the state can change
+ * without a watch event.
+ */
 export type HookHealth = AssessedHook & { object?: Unstructured | undefined; after?: number | undefined };
 
 /** Returns the started hooks whose current run has no recorded result. */

@@ -59,7 +59,7 @@ async function run(ctx: RoleContext): Promise<void> {
 
 function mayHoldResult(object: Unstructured): boolean {
   const isJob = object.kind === "Job" && object.apiVersion.startsWith("batch/");
-  // A hook of a custom kind always counts, because only the health rules can tell whether it has finished.
+  // Always true for a hook of a custom kind, because only the health rules can tell whether it has finished.
   if (wasCreatedAsHook(object) && usesGenericRules(object as JsonObject)) return true;
   return (isJob || wasCreatedAsHook(object)) && hasFinished(object);
 }

@@ -61,7 +61,8 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
   result.message = `${result.message}; ${loss.message}`;
   result.pods = { ...pods, lost };
   if (loss.effect === "None" || hasProblem) return;
-  // A DaemonSet needs no Pod on a lost node. Kubernetes counts the same way if the Pods do not tolerate the node.
+  // A DaemonSet needs no Pod on a lost node. Kubernetes also omits that node from the desired count, unless the Pods
+  // tolerate its taints.
   if (loss.effect === "Complete" && entry.kind === "DaemonSet") {
     result.state = "Healthy";
     return;

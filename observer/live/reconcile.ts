@@ -172,8 +172,8 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
   }
 
   /**
-   * Writes the inventory, and then the condition unless that write is delayed. Returns the requeue delay in ms, and whether
-   * the write waits for the controller's first reconcile of the Release.
+   * Writes the inventory, and then the condition unless that write is delayed. Returns the requeue delay in ms.
+   * `isInBacklog` is true if the condition is not written until the Release controller has reconciled the Release.
    */
   async #writeReport(ctx: ObserverContext<Cache>, report: Report): Promise<{ after: number; isInBacklog: boolean }> {
     const { clock, writer } = this.deps;

@@ -19,7 +19,7 @@ const MAX_PEER_SHARE = 0.1;
 const MAX_MIB = 300;
 
 interface Usage {
-  /** User and system time, with that of child processes. */
+  /** The user and system CPU time, including child processes. */
   seconds: number;
   /** The peak resident memory of the main process. */
   mib: number;

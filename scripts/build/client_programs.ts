@@ -1,7 +1,7 @@
 /**
- * Builds small programs for the client commands. A bundler splits a program only between files, so in the main program a
- * command loads all that any role needs from the files that it imports, such as every schema. A program of its own
- * contains only the declarations that its commands reach.
+ * Builds small programs for the client commands. A bundler cannot split a file. In the main program, a command that
+ * imports a file therefore also loads the parts that only server roles need, such as every schema. A separate program
+ * contains only the declarations that its commands use.
  * @module
  */
 import { join, resolve } from "node:path";

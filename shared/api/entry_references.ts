@@ -1,7 +1,7 @@
 /**
  * Reads the annotation that says which Secret holds the private values of a following root's entry point (see
- * entry_values.ts). It is for a root whose spec has to keep the values themselves, because the root's manifest contains
- * them and would restore them. Such a root is still converted as if its spec had references in their place.
+ * entry_values.ts). The annotation is needed if the root's manifest contains the values: the spec cannot hold
+ * references then, because the next apply would restore the values. The conversion still treats them as references.
  * @module
  */
 import * as z from "zod";

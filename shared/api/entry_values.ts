@@ -18,7 +18,7 @@ export const ENTRY_VALUE_FIELD = /^(values|variables|patches|commonAnnotations|j
  * exponent, and the last is never 0.
  */
 export const ENTRY_NUMBER_PREFIX = "908172";
-/** The reference to a number of up to six digits. */
+/** Matches a reference that stands for a number of up to six digits. */
 export const SHORT_ENTRY_NUMBER = new RegExp(`^${ENTRY_NUMBER_PREFIX}0\\d{8}$`);
 const NUMBER_KEY_PREFIX = `${ENTRY_VALUE_PREFIX}n`;
 /**

@@ -63,9 +63,9 @@ export function recordHiddenSpans(objects: readonly Unstructured[], origin: Rend
 }
 
 /**
- * Returns a record of the rendered lines that contain a value from a Secret that the chart has looked up. A diff shows
- * such a value if the chart's own files have it too, as with a default password. The record lets a plan avoid revealing
- * that the Secret has that value.
+ * Returns a record of the rendered lines that contain a value from a Secret that the chart has looked up. A diff does
+ * not mask such a value if the chart's own files have it too, as with a default password. A plan uses the record to
+ * mask these lines anyway, so that it does not reveal that the Secret has that value.
  */
 export function recordLookupSpans(objects: readonly Unstructured[], lookedUp: Iterable<string>): string {
   const forms = listForms(lookedUp);

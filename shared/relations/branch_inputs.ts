@@ -82,8 +82,8 @@ export function deploysCommits({ metadata, spec }: Release): boolean {
 }
 
 /**
- * Whether the Release only observes, but still has results for commits. That is so if a root has converted it from Argo
- * CD or Flux, or if a switch has left it with no tool that deploys it.
+ * Whether commits have a result in the Release although it only observes. That is the case if a root has converted it
+ * from Argo CD or Flux, or if a switch has left it with no tool that deploys it.
  */
 export function awaitsOtherDeployer(release: Release): boolean {
   return isObservedApplication(release) || readDeployer(release).type === "Neither";

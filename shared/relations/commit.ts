@@ -44,8 +44,7 @@ export interface CommitQuery {
   /** Adds rows for the problems of the other applications. */
   hasWarnings?: boolean;
   /**
-   * Omits the Releases and sets that may supply values to others, but have no Render of the commit that would confirm
-   * it.
+   * Omits the Releases and sets that only might supply values to others, because they have yet to render the commit.
    */
   omitsPossibleSuppliers?: boolean;
   /**

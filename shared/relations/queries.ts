@@ -61,8 +61,8 @@ export async function readStandIn(
     isSet(application) ? undefined : application,
   );
   if (!query.result) return standIn;
-  // For these results, the set's Releases are loaded too. Only they show why a step has failed or has moved on without
-  // a result, and whether their clusters still have the commit.
+  // If an attempt has one of these results, load the set's Releases too. Only the Releases show why a step has failed
+  // or has moved on without a result, and whether their clusters still have the commit.
   const isOpen = (attempt: Attempt): boolean =>
     attempt.results.some((result) => result === "Replaced" || result === "Failed" || result === "Succeeded") &&
     findLastAge(branch!, attempt) <= age;

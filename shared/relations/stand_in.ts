@@ -31,8 +31,8 @@ export function findStandIn(changes: Changes, application: Application, age: num
   const read = changes.findReadAge(application);
   const parent = view.releases.get(getOwner(application)?.release ?? "");
   const heldBy = parent && awaitsParent(application, parent) ? changes.getLog(parent) : undefined;
-  // A commit that the parent cannot render also replaces earlier ones while the child waits for the parent, because the
-  // child's conditions then describe that commit.
+  // While the child waits for its parent, a commit that the parent cannot render also replaces earlier commits, because
+  // the child's conditions then describe the broken commit.
   const replaces = (one: number): boolean =>
     changes.withGuesses.isKnownToChange(application, one) ||
     (heldBy?.isAwaited(one) === true && heldBy.findError(one) !== undefined);

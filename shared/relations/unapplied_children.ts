@@ -84,8 +84,8 @@ function describeReads(scope: CommitScope, manifest: Application): Reads | undef
       .filter((spec) => !spec.observeOnly && spec.desiredState !== "Retired")
       .map((spec) => ({ metadata, spec: { ...spec, render: spec.render ?? {} } }) as Release);
     const items = set && releases.length > 0 ? listItemPaths(scope, set) : [];
-    // A templated path, such as an item's, may have no fixed part and so become ".". The items' patterns are more
-    // precise, and replace it.
+    // A templated path, such as an item's, may have no fixed part and so become ".". In that case, use the items'
+    // patterns instead, which are more precise.
     const isVague = items.length > 0 && hasSetExpression(releases[0]!.spec.source.git?.path ?? "");
     const named = releases.flatMap((one) => scope.changes!.listPaths(one)).filter((path) => path !== "." || !isVague);
     const paths = [...named, ...items];

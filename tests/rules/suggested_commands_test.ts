@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { walkSource } from "./source_files.ts";
 
-/** These return commands as values, to which each reader adds the namespace. */
+/** Files that return commands as data. The code that displays each command adds the namespace. */
 const VALUES =
   /^shared\/(api\/state\/(problems\/|(overview|deployer)\.ts|sets\/set_(approval|commands|fix)\.ts)|relations\/report\/commit_report\.ts)/;
 

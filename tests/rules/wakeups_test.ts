@@ -147,7 +147,7 @@ Deno.test("an idle ReleaseSet reconciles only after a change of what it reads, o
   await expectIdle("paused");
   await system.run("unpause releaseset/web");
 
-  // No object changes when a window closes.
+  // No object changes when a window closes, so the set must requeue itself.
   const opens = new Date(system.platform.clock.now());
   const windows = [{ schedule: `${opens.getUTCMinutes()} * * * *`, duration: "3m" }];
   await system.applySet({ steps: [step("staging"), step("prod", { approval: "Required", windows })] });
@@ -245,7 +245,7 @@ Deno.test("an idle ReleaseSet does not reconcile for the approval, the sync or t
   const { client } = fleet.convoy;
   await installRoot(fleet);
   await fleet.expect({ web: "1 1" }, 60);
-  // These are the effects of another set on the objects that both read.
+  // Each change is one that another set could cause in the objects that both sets read.
   const changes: Record<string, () => Promise<unknown>> = {
     "a new Release on a cluster": () => fleet.applyRelease("db", "c2", inGit("db")),
     "a fetch without a new commit": () => fleet.cli("sync", "db"),

@@ -5,7 +5,7 @@ import { setFiles } from "./deploy_sets.ts";
 import { applyObject } from "./deploy_steps.ts";
 import { allIn, waitForSet, waitForStates } from "./state.ts";
 
-/** Each has returned to the first of three versions, or to the second. Those named `busy` got another commit since. */
+/** Each has been rolled back to the first or second of three versions. Those named `busy` got another commit since. */
 export const PINNED_RELEASES = ["quiet", "busy", "twice"];
 export const PINNED_SETS = ["quiet-set", "busy-set", "twice-set"];
 

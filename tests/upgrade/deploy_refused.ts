@@ -7,7 +7,7 @@ import { eventually } from "../support/base/mod.ts";
 import type { Recorder } from "./deploy_holds.ts";
 import { applyObject } from "./deploy_steps.ts";
 
-/** Each Release has a directory and a namespace of its name, which says how it returns to the first version. */
+/** Each Release is named after how it returns to the first version. Its directory and namespace have the same name. */
 export const REFUSED = ["rollback", "revert"] as const;
 
 export function storageFiles(name: string, ...args: Parameters<typeof storageApp>): Record<string, string> {

@@ -18,7 +18,9 @@ import { allIn, waitForStates } from "./state.ts";
 const URL = "https://git.example.com/team/repository";
 const SOPS = { decryption: { provider: "sops" } };
 
-/** The Releases that deploy, and their objects. Each has a Deployment with its object's name. */
+/**
+ * Maps each switched Release to its Argo CD or Flux object. Each Release deploys a Deployment named after that object.
+ */
 export const SWITCHED: Readonly<Record<string, string>> = {
   "chart.argo": "Application argocd/chart",
   "inflated.argo": "Application argocd/inflated",
@@ -39,7 +41,7 @@ function buildApplication(name: string, source: object = {}): object {
 }
 
 const SOURCE = flux("source", "GitRepository", "git", { url: URL, ref: { branch: "main" } });
-/** Only the entry point on the cluster has it. */
+/** This value is not in Git. Only the entry point on the cluster has it. */
 export const PRIVATE_VALUE = "Server=db;Password=dummy-winter";
 const ARGO_ENTRY = buildApplication("argo", {
   kustomize: {
@@ -133,7 +135,10 @@ export function listBootstrapArguments(root: "argo" | "flux", url: string): stri
   return ["bootstrap", root, `--from=${tool}`, "--cluster=c1", `--git=${url}`, `--path=${root}`, "--copy-secrets"];
 }
 
-/** No controller of the tools runs, so this writes the objects as they are after a switch has stopped some. */
+/**
+ * Writes the objects of Argo CD and Flux as they would be after a switch has stopped some. Neither tool's controllers
+ * run.
+ */
 async function installTools(target: KubeClient): Promise<void> {
   const kinds = [APPLICATIONS, FLUX_REPOSITORIES, KUSTOMIZATIONS, HELM_RELEASES];
   for (const kind of kinds) await installKind(target, kind);

@@ -161,7 +161,7 @@ async function record(): Promise<void> {
   await withConvoy("apiserver", async (client) => {
     // Events contain the recording machine's host name.
     for (const { metadata } of (await client.list(api.EVENTS)).items) await client.delete(api.EVENTS, metadata);
-    // So do the holders of the heartbeats.
+    // The holder identities of the heartbeat Leases contain the host name too.
     const leases = targetResource("coordination.k8s.io", "v1", "leases", "Lease");
     for (const lease of (await client.list(leases)).items) {
       await client.update(leases, JSON.parse(JSON.stringify(lease).replaceAll(`${hostname()}_`, "recorder_")));

@@ -27,7 +27,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
       assert.equal(code, 0, `convoy ${line}: ${err}`);
       return err;
     };
-    // A Release reports another commit only after it has tried its apply again.
+    // Push a new commit. Once a Release reports it, the Release has retried its apply.
     const notes = await repository.commit(Object.fromEntries(REFUSED.map((one) => [`${one}/web/README.md`, "Notes"])));
     await eventually(async () => {
       const { items } = await convoy.admin!.list<Release>(RELEASES, { namespace: NS });

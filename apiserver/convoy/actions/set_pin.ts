@@ -35,8 +35,8 @@ const MAX_LISTED_REVISIONS = 5;
 /**
  * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all of them, to a retained
  * revision. With `rollback: true`, the revision must be an earlier one that has succeeded in that step, and each
- * cluster returns to what it ran then. A rollback without `revision` undoes the last change. `from` is the precondition
- * of a rollback.
+ * cluster returns to what it ran then. A rollback without `revision` undoes the last change. The optional `from` is a
+ * precondition: the comma-separated revisions that the steps run or are pinned to.
  *
  * DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`. Its
  * parameter `revision` declares which revision fixes the problem, which ends a rollback. This also works after the pin

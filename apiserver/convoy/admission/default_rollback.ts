@@ -69,8 +69,8 @@ export async function checkDefaultRollback(
   }
   if (action !== "lifecycle" || body["action"] !== "Rollback" || equalJson(object["spec"], old["spec"])) return;
   const release = old as unknown as Release;
-  // A request with `renderRef` shows that the user has seen the target, so it skips the check for a change that has
-  // stopped in the Release's set.
+  // A request with `renderRef` shows that the user has seen the target. In that case, do not check whether a change of
+  // the Release's ReleaseSet stopped before it reached the Release.
   const cause = await hasUnrenderedManifest(deps, release)
     ? UNRENDERED_MANIFEST
     : !body["renderRef"] && await describeMissedChange(deps, release);
@@ -78,9 +78,9 @@ export async function checkDefaultRollback(
 }
 
 /**
- * Returns whether the child's parent has failed to render a commit that may change the child's manifest. A child that
- * reads the same repository as its parent waits for the parent if the commit may do so. A child that reads another
- * repository cannot tell, so any such failure of its parent counts.
+ * Returns whether the child's parent has failed to render a commit that may change the child's manifest. If both read
+ * the same repository, the failure counts only while the child waits for the parent. If the child reads another
+ * repository, the commit's effect on it is unknown, so every failed render of the parent counts.
  */
 async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application): Promise<boolean> {
   const owner = getOwner(child)?.release;
@@ -126,8 +126,8 @@ async function getRepository({ storage }: FreezeDeps, key: string): Promise<GitR
 }
 
 /**
- * Refuses to roll back a set whose newest change stopped before it reached the Releases, if those are healthy. The
- * rollback would undo an earlier, good change instead.
+ * Refuses to roll back a set if its newest change stopped before it reached the Releases, and the Releases are healthy.
+ * The rollback would undo an earlier, good change instead.
  * @param only the step to roll back, or undefined for all steps
  * @throws StatusError 409 if the rollback is refused
  */
@@ -140,7 +140,7 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
   const cause = change ? describeChange(set, change) : await describeUnreadInputs(deps, set);
   const rollback = planRollback(set, only, now);
   if (!cause || typeof rollback === "string" || steps.some((step) => hasFailed(set, step))) return;
-  // Allow a rollback that only confirms one that is under way, or one that was automatic.
+  // Allow the request if it only repeats an unfinished rollback or confirms an automatic rollback.
   if (listActivePins(set, now).some((pin) => steps.includes(pin.step) && isUnfinishedRollback(set, pin))) return;
   if (change?.cause === "Failed" && steps.includes(change.step) && rollback.returned.length > 0) return;
 
@@ -148,7 +148,7 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
     .map(({ value }) => parseJson(value) as unknown as Release)
     .filter((one) => isMember(set, one) && (!only || only === (findReleaseStep(set, one) ?? only)));
   if (change && members.some((one) => hasChange(set, one, change))) return;
-  // Ignore a held or unreachable Release that is not well. It is no reason to roll back the healthy ones.
+  // A problem of a held or unreachable Release is no reason to roll back the healthy Releases, so ignore it.
   const judged = members.filter((one) => isReachedBySet(one) || isWell(one, now));
   if (judged.length === 0 || !judged.every((one) => isWell(one, now))) return;
 

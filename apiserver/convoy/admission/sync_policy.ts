@@ -12,8 +12,9 @@ import type { AdmissionRequest } from "../../generic/mod.ts";
 import { SET_MANAGER } from "./sets/set_member.ts";
 
 /**
- * Makes the existing request approve nothing if the write turns on manual sync, or edits what the Release renders.
- * A request can stay unseen for long, for example while the controller waits for a cluster that does not answer.
+ * Stops an existing sync request from approving anything if this write turns on manual sync or edits what the Release
+ * renders. A request can stay unprocessed for a long time, for example while the controller waits for a cluster that
+ * does not answer.
  */
 export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject, { fieldManager }: AdmissionRequest): void {
   const release = object as unknown as Release;
@@ -22,7 +23,7 @@ export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject, { f
   const request = before.metadata.annotations?.[SYNC_REQUESTED_AT];
   if (spec?.syncPolicy !== "Manual" || !request || annotations?.[SYNC_REQUESTED_AT] !== request) return;
   const approval = findNewApproval(before);
-  // A parent or a ReleaseSet writes the spec of the commit that the request is meant for.
+  // A write by a parent or a ReleaseSet is not an edit: it delivers the spec of the commit that the user wants to sync.
   const isEdited = fieldManager !== APPLY_MANAGER && fieldManager !== SET_MANAGER &&
     !equalJson([spec.source, spec.render ?? {}], [before.spec.source, before.spec.render ?? {}]);
   const approvesEdit = isEdited && approval && !isRenderName(approval.target ?? "");

@@ -25,7 +25,7 @@ import type { PreviewContext } from "./context.ts";
 /** The most Releases that a preview examines. Each costs a few reads, and all warnings share 4,096 characters. */
 const MAX_EXAMINED = 50;
 const MAX_OBJECTS = 10;
-/** The most names in a warning that lists what the action is about, such as the workloads of a restart. */
+/** The maximum number of names in a warning that lists an action's targets, such as the workloads of a restart. */
 export const MAX_SUBJECTS = 40;
 const UNLESS_KEPT = "unless they are protected or another Release may need them";
 
@@ -151,7 +151,10 @@ function limitExamined<T>({ warn }: PreviewContext, items: readonly T[], subject
   return items.slice(0, MAX_EXAMINED);
 }
 
-/** Warns about each Release's list. Clusters that have the same list share one warning. */
+/**
+ * Warns with a list of names for each Release. `describe` returns the text that precedes the list. Releases with the
+ * same list share one warning, which names their clusters.
+ */
 function warnByCluster(
   { warn }: PreviewContext,
   lists: readonly (readonly [Release, string])[],

@@ -79,7 +79,8 @@ export function describeInactive(
   if (hold) return describe(hold, "that is resolved");
   const state = getRestoreState(release);
   const { reason } = findCondition(status?.conditions, "Applied") ?? {};
-  // Until its first rollout has a result, a restored Release has no Render to maintain while the newest one is blocked.
+  // A Release that was restored from a backup applies nothing while its first rollout is blocked, because it has no
+  // earlier Render to keep applying.
   if (!state || (state.checked && (reason === "Progressing" || reason === "Applied"))) return undefined;
   return describe(
     "was restored from a backup",
@@ -102,8 +103,8 @@ export async function listHolds(
   const { metadata, spec, status = {} } = release;
   const { renderRef } = row;
   const isNew = renderRef !== activeRender(status)?.renderRef;
-  // Reading the other Releases that this one may wait for is expensive. They delay only the start of a rollout, so skip
-  // them otherwise.
+  // Dependencies and cluster waves delay only the start of a rollout. Reading those other Releases is expensive, so do
+  // it only if a rollout may be about to start.
   const mayWait = ctx.action === "resume" || (isNew && !spec.pin) ||
     (ctx.isDryRun && (spec.dependsOn?.length ?? 0) > 0);
   const read = (): ReturnType<typeof readSurroundings> =>

@@ -152,8 +152,8 @@ async function selectRender(
   const warn = (text: string): void => ctx.warn(`release "${name}": ${text}`);
   const { reason = "", message } = findCondition(status.conditions, "Applied") ?? {};
   const pin = activePin(release, ctx.now);
-  // A request that triggers a fetch may find a fixed revision, so do not report the last fetch's failure then, except
-  // in a dry run.
+  // If the request triggers a fetch, that fetch may find a revision that fixes the last failure. So report the failure
+  // only if no fetch is pending, or in a dry run.
   const isFinal = ctx.isDryRun || pendingFetchRequest(release) === undefined;
   if (isFinal && !pin && UNRENDERED.includes(reason)) {
     warn(`the newest revision cannot be deployed: ${reason}: ${message}`);
@@ -180,7 +180,8 @@ async function selectRender(
   const holds = await explain(row, !pinned);
   // A wait for other Releases can end at any moment, so the preview treats the rollout as part of this request.
   const follows = pinned !== undefined || holds.every(({ reason }) => reasonHas(reason, "waitsForReleases"));
-  // Ignore the annotation that declares a revision to be the fix. It can still contain what was rolled back.
+  // Ignore the annotation that declares a revision to be the fix, because that revision can still contain the changes
+  // that were rolled back.
   const { [FIX_CONFIRMED]: _, ...annotations } = release.metadata.annotations ?? {};
   const isReturn = row.renderRef !== active?.renderRef &&
     (isRolledBack({ ...release, metadata: { ...release.metadata, annotations } }, row.renderRef) ||

@@ -137,7 +137,7 @@ export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, sna
   const free = warnAboutMembers(ctx, set, steps, outdated, clusters, false);
   if (!ctx.isDryRun || action === "sync" || action === "unpin") return;
   const changing = selectMembers(set, steps, outdated);
-  // An approval needs no rollouts here, because its own report shows the changes.
+  // The preview of an approval lists no rollouts, because the approval's own report shows the changes.
   if (action === "unpause") {
     await addMemberRollouts(ctx, changing, (one) => readAwaitedRevision(one)?.preview?.renderRef);
   }

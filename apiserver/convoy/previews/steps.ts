@@ -46,7 +46,10 @@ export function* listPinWarnings(set: ReleaseSet, { step, revision, expiresAt }:
   } gets revisions that pass its gates again when the pin expires at ${expiresAt}`;
 }
 
-/** Names the clusters that a rollback does not return to the revision of their step. */
+/**
+ * Names the clusters that a rollback treats differently from the rest of their step: they return to another revision,
+ * are not affected, or were already rolled back automatically.
+ */
 export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned }: SetRollback): Iterable<string> {
   for (const { clusters, revision } of exceptions) {
     yield revision

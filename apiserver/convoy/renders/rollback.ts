@@ -124,7 +124,7 @@ async function describeReturn(
   const whole = to.clusterValues?.filter((value) => !value.spans && stays(value)) ?? [];
   const keptSecrets = [...Map.groupBy(whole, ({ secret }) => secret.split("/")[1])]
     .map(([name, values]) => `${name} (${values.map(({ key }) => key).join(", ")})`);
-  // A rollback also restarts the workloads of Renders that have no digests.
+  // A rollback restarts a workload whose configuration changes, even if the Renders have no configuration digests.
   const unrestarted = explainUnreadConfig(
     from.objects,
     to.objects,
@@ -140,10 +140,10 @@ async function describeReturn(
 
 /**
  * Lists the Releases that a rollback changes.
- * @param step by default all steps
- * @param revision that of a pin. By default, each cluster gets its previous content
+ * @param step the step to roll back. By default, all steps
+ * @param revision the revision to pin. By default, each cluster returns to what it ran before
  * @param options.members the Releases of the set, if they have been read
- * @param options.isRollback whether `revision` is that of a rollback
+ * @param options.isRollback whether `revision` is the target of a rollback, as opposed to an ordinary pin
  * @throws StatusError 400 if the set cannot be rolled back
  */
 export async function previewSetRollback(

@@ -68,7 +68,7 @@ export async function rollAroundLostPods(
   const isUpdated = (pod: JsonObject) => getField(pod, "metadata", "labels", "controller-revision-hash") === revision;
   const ready = pods.filter((pod) => hasCondition(pod, "True") && !isOnLostNode(pod, ctx));
   const spare = Math.max(0, maxUnavailable - (desired - ready.length));
-  // Only the DaemonSet controller replaces a Pod that is not ready.
+  // A DaemonSet replaces outdated Pods that are not ready. Other workloads replace only ready Pods.
   const unready = owner["kind"] === "DaemonSet" ? pods.filter((pod) => !ready.includes(pod)) : [];
   const replaced = [
     ...unready.filter((pod) => !isUpdated(pod)),

@@ -22,7 +22,7 @@ takeTokenFromLink();
 addEventListener("hashchange", takeTokenFromLink);
 if (location.pathname === CALLBACK_PATH) {
   const returnTo = findReturnAddress();
-  // The browser's history can return to this address after the sign-in, which must not be finished twice.
+  // The Back button can return to this address after the sign-in. Do not finish the sign-in again in that case.
   if (isSigningIn() || !currentSession()) {
     await finishOidcSignIn().then(signIn, (error) => signOut(`Cannot sign in: ${describeOidcError(error)}`));
   }

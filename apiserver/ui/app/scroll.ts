@@ -1,6 +1,6 @@
 /** Restores the scroll positions of a page after Back or a reload. The browser cannot, because lists load later. @module */
 
-/** The left and top offsets of `main` and of each list, by its label. */
+/** The left and top scroll offsets of the `main` element and of each list, keyed by the list's label. */
 type Positions = Record<string, [left: number, top: number]>;
 
 const MAX_WAIT_MS = 15_000;

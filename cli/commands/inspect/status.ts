@@ -83,7 +83,8 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
         const warn = (): void =>
           printError("warning: objects are not shown, because you lack permission to get releaseinventories");
         const releases = named.filter(({ resource }) => resource === RELEASES).map(({ name }) => name);
-        // A bare name usually means a Release. Only if no such Release exists is it checked for other meanings.
+        // A bare name usually means a Release. If no Release has that name, check whether it is the name that an
+        // application had in Argo CD or Flux.
         const found = !commit && named.length === 1 && releases[0]?.includes("/") === false
           ? await ignoreNotFound(readReleaseDetails(api, releases[0], warn))
           : undefined;

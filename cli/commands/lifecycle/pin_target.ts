@@ -16,8 +16,8 @@ export async function resolvePinTarget(
   const release = await client.raw<Release>({ method: "GET", path });
   const { status = {} } = release;
   const ref = await resolveRenderCommit(client, release.metadata, text);
-  // The pending Render cannot be pinned. If only an image or a value is new, it has the same revision as a retained
-  // Render, so the search skips it in order to find the retained one.
+  // The pending Render cannot be pinned. It has the same revision as a retained Render if only an image or a value is
+  // new. So hide the pending Render from the search if a retained Render matches.
   const isRetained = status.renders?.some(({ revision }) => matchesRevision(revision, ref));
   const { renderRef, revision, valuesRevision, images } = findRender(
     isRetained ? { ...release, status: { ...status, next: undefined } } : release,

@@ -65,7 +65,7 @@ interface PinTarget {
 }
 
 const MAX_NAMES = 5;
-/** How long a request waits for the controller to see an edit of the steps. */
+/** How long the command waits for the controller to process an edit of the ReleaseSet's steps. */
 const STEPS_WAIT_MS = 20_000;
 
 export function pinSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {

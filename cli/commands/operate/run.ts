@@ -139,7 +139,7 @@ export function addRun(program: Command, print: Print): void {
     );
   addAccessFlags(addKeyFlags(addEtcdFlags(command)))
     .action(async (flags: RunFlags) => {
-      // Invalid flags create no directory.
+      // Validate the flags first, so that invalid flags leave no data directory behind.
       const options = completeRunOptions({ ...flags, dataDir: locateDataDirectory(flags.dataDir) });
       const dataDir = createDataDirectory(flags.dataDir);
       using _ = dataDir === flags.dataDir ? undefined : markInUse(dataDir);

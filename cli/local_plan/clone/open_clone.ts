@@ -1,4 +1,7 @@
-/** Opens a clone whose files are untrusted, so that git runs no program for them and fetches nothing. @module */
+/**
+ * Opens a clone with untrusted files. Git is configured to run no programs for them and to fetch nothing.
+ * @module
+ */
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter } from "node:path";
 import process from "node:process";

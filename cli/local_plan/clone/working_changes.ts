@@ -103,8 +103,8 @@ async function readFiles(clone: Clone, objects: ObjectReader, files: Candidate[]
     const { size, mtimeMs } = lstatSync(join(git.root, file.path));
     const filter = filters.get(file.path);
     if (filter !== undefined) {
-      // Git may list an unchanged file: if the file is as new as the index, Git compares its content, and the filter is
-      // turned off. So compare the time and the size with those in the index.
+      // Git may list an unchanged file as modified. If the file is as new as the index, Git compares its content, which
+      // can differ because the filter is turned off. So compare the time and size with those in the index.
       const isUntouched = stamps!.get(file.path) === `${Math.floor(mtimeMs)} ${size}`;
       entries.push(isUntouched ? file : await readFilteredFile(git, file, filter, commit));
     } else if (size > defaultLimits.fileBytes && !file.id) {

@@ -48,8 +48,8 @@ interface Side extends Start {
   /** The objects of those nodes, as they are written. */
   written: JsonObject[];
   /**
-   * Identifies the Applications and ApplicationSets that it reaches, mostly by kind and name. Two entry points that
-   * share a key must belong to different clusters.
+   * Keys of the Applications and ApplicationSets that the entry point reaches, mostly their kind and name. Two entry
+   * points that share a key must belong to different clusters.
    */
   keys: Set<string>;
 }
@@ -193,8 +193,8 @@ function describe(graph: ArgoGraph, start: Start): Side {
 }
 
 /**
- * Whether an overlay is an option of the environment that it is named after, such as `options/mesh/dev` for `argo/dev`.
- * It only patches objects that Argo CD does not read, so it leads to the same applications.
+ * Whether an overlay is an optional variant of the environment with the same folder name, such as `options/mesh/dev`
+ * for `argo/dev`. A variant only patches kinds that do not configure Argo CD, so it leads to the same applications.
  */
 function isOptional({ repository }: ArgoGraph, overlay: string): boolean {
   const { apiVersion: _version, kind: _kind, resources, patches, ...rest } =
@@ -218,7 +218,7 @@ function isUnlisted(graph: ArgoGraph, { path, reached, keys }: Side): boolean {
     );
 }
 
-/** Whether a chart only passes on values from outside Git, to select an environment of another chart. */
+/** Whether a chart uses values from outside Git to choose the values file, and so the environment, of another chart. */
 function selectsEnvironment(graph: ArgoGraph, chart: string): boolean {
   return graph.listEnvironments(chart).length === 0 &&
     graph.charts.get(chart)!.some(({ text }) => /^[ \t]*-.*values.*\{\{.*\.ya?ml/m.test(text)) &&
@@ -226,8 +226,8 @@ function selectsEnvironment(graph: ArgoGraph, chart: string): boolean {
 }
 
 /**
- * Whether a chart expects values from whoever installs it. A template then uses `.Values` as a whole, and the chart's
- * `values.yaml` is missing or has a null entry.
+ * Whether a chart expects values from whoever installs it. That is assumed if a template uses `.Values` as a whole, and
+ * the chart's `values.yaml` is missing or has a null entry.
  */
 function lacksValues({ charts, repository }: ArgoGraph, chart: string): boolean {
   const [values] = repository.texts.get(posix.join(chart, "values.yaml"))?.objects ?? [];
@@ -249,8 +249,8 @@ function listEnvironments(graph: ArgoGraph, chart: Side): Side[] {
 }
 
 /**
- * Makes the Application that applies the entry point's own path the starting object, if there is one. No Application
- * has to be generated then.
+ * If the entry point leads to an Application that applies the entry point's own path, starts from that Application
+ * instead of generating one.
  */
 function preferOwn(graph: ArgoGraph, side: Side): Side {
   const own = side.written.find((object) =>

@@ -6,7 +6,7 @@ import type { Use } from "../../follow/entry.ts";
 export const SIDES = ["base", "merged"] as const;
 export type Sides<T> = Record<typeof SIDES[number], T>;
 
-/** Something that a person or a script applies to a cluster, and from which the tool finds the rest. */
+/** Something that a person or a script applies to a cluster, and from which Argo CD or Flux finds the rest. */
 export interface EntryPoint {
   /** The files and folders that define the entry point. Messages name the first one. */
   paths: string[];

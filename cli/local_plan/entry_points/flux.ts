@@ -62,8 +62,8 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
   return pairs.map((pair): Installation => {
     const [side, start] = pair.base ? ["base" as const, pair.base] : ["merged" as const, pair.merged!];
     const own = [...external, ...start.objects];
-    // Take these sources from the base if it has the entry point. A source that the change removes or misspells is then
-    // reported as missing, instead of being assumed to exist.
+    // Take the sources that are assumed to be on the cluster from the base, if it has the entry point. A source that
+    // the change removes or misspells is then reported as missing, instead of being assumed to exist.
     const sources = listOutsideSources(sides[side], start, own, pairs.flatMap((other) => other[side] ?? []));
     const applied = listObjects(sides.merged, listReached(sides.merged, pair.merged ?? start), isGitUser);
     const [sync] = flux.listDeployers(own).find(({ object }) => object === start.objects[0])?.uses ?? [];
@@ -171,7 +171,8 @@ function listBootstraps(repository: Repository, file: TextFile): Start[] {
   return file.objects.filter(isKustomization).flatMap((object) => {
     const folder = readFolder(object);
     const source = getString(object, "spec", "sourceRef", "name");
-    // A Kustomization with the root path may read another repository, so it counts only if its source is flux-system.
+    // A Kustomization whose path is the root folder may read another repository. So it counts as applying its own file
+    // only if its source is flux-system.
     const appliesItself = (): boolean =>
       (folder !== "" || source === FLUX_NAMESPACE) && listApplied(repository, folder).includes(file.path);
     const isFirst = getNamespacedName(object).name === FLUX_NAMESPACE || appliesItself();
@@ -289,9 +290,9 @@ function listReached(repository: Repository, { objects, prefix = "" }: Start): S
 }
 
 /**
- * Returns the sources that no entry point applies, and that are assumed to be on the cluster. These are the sources
- * that the other files define exactly once, and a generated GitRepository for each one that is referenced but not
- * defined.
+ * Returns the sources that no entry point applies, but that are assumed to be on the cluster:
+ * - each source that is defined exactly once in the files that no entry point reaches
+ * - a generated GitRepository for each one that is referenced but not defined
  */
 function listOutsideSources(
   repository: Repository,

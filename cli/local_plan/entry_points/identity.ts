@@ -1,4 +1,4 @@
-/** Decides which URLs and revisions in the tool's objects mean the clone. @module */
+/** Decides which URLs and revisions in the objects of Argo CD or Flux refer to the local clone. @module */
 import { removeCredentials } from "../../../shared/convert/credentials.ts";
 import { toSourcePath } from "../../../shared/convert/flux/locate.ts";
 import { normalizeUrl, type Use } from "../../follow/entry.ts";
@@ -10,9 +10,10 @@ const PINNED = /^[0-9a-f]{7,64}$|^refs\/|[*^~<>= {$]|\d+\.\d+/;
 const USUAL_BRANCHES = ["main", "master"];
 
 /**
- * Returns the repository URLs in the tool's objects that mean this clone. In a fork, a mirror or a copy, these differ
- * from the URLs of the remotes, so a URL can also be recognized by the paths that are read from it. Another repository
- * can have the same paths, so they only count if no URL matches a remote, or if the repository's name matches too.
+ * Returns the repository URLs in the objects of Argo CD or Flux that refer to this clone. In a fork, a mirror or a
+ * copy, they differ from the remotes' URLs. So a URL also matches if the clone has at least half of the paths that are
+ * read from it. Another repository can have the same paths, so this fallback applies only if no URL matches a remote,
+ * or if the repository's name matches too.
  */
 export function selectUrls(
   installations: readonly Installation[],
@@ -28,7 +29,8 @@ export function selectUrls(
   }).sort((a, b) => b.score - a.score);
   const syncs = installations.flatMap(({ sync }) => sync ? [sync.url] : []);
   const addresses = new Set([...remotes, ...syncs].map(normalizeUrl));
-  // A remote that is used only for its root folder, or for values, is still the clone.
+  // Guess by the paths only if no URL matches a remote. A matching URL refers to the clone even if its score is 0, as
+  // when it is used only for its root folder or for values.
   if (!candidates.some(({ address }) => addresses.has(address)) && candidates[0]?.score) {
     addresses.add(candidates[0].address);
   }
@@ -39,8 +41,9 @@ export function selectUrls(
 }
 
 /**
- * Returns the revisions in the tool's objects that will get the change. That is the base's branch if an object follows
- * it. The fallbacks are the default branch, `main` and `master`, and the most common branch, in that order.
+ * Returns the revisions in the objects of Argo CD or Flux that stand for the branch into which the change is merged. It
+ * prefers the base's branch if an object follows it. The fallbacks are the default branch, then `main` and `master`,
+ * then the most common branch.
  */
 export function selectRevisions(
   uses: readonly Use[],

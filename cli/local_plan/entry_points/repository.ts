@@ -17,7 +17,7 @@ import { expandLists } from "../../local/object_files.ts";
 
 const SEARCHED = /\.(ya?ml|json|tpl)$|(^|\/)Kustomization$/;
 const CONCURRENT_READS = 32;
-/** Folders whose objects are not meant to be applied. `test` is missing, because many environments have that name. */
+/** Folders whose objects are not meant to be applied. `test` is left out, because many environments have that name. */
 const INACTIVE =
   /(^|\/)(\.[^/]+|tests|testdata|examples?|samples?|docs?|_?archived?|deprecated|disabled|node_modules)\//i;
 const CRD = /^kind: CustomResourceDefinition$/m;
@@ -145,7 +145,10 @@ export function contains(folder: string, path: string): boolean {
   return folder === "" || path === folder || path.startsWith(`${folder}/`);
 }
 
-/** Returns a test that rejects the paths of examples and archives, unless `all` has no others. */
+/**
+ * Returns a predicate that rejects the paths of examples and archives. If `all` has only such paths, it accepts every
+ * path.
+ */
 export function createActivityTest(all: readonly string[]): (path: string) => boolean {
   const isActive = (path: string): boolean => !INACTIVE.test(`${path}/`);
   return all.some(isActive) ? isActive : () => true;

@@ -53,7 +53,10 @@ export async function findUnaffectedFiles(change: Change, entries: readonly Json
   return withoutLinks(change.merged, new Set(unneeded));
 }
 
-/** Returns `paths` without the files that a symlink may show under a second path, where the plan may need them. */
+/**
+ * Returns the `paths` that are safe to omit. A file that a symlink may expose under a second path is not, because the
+ * plan may need it there.
+ */
 function withoutLinks(source: SourceFiles, paths: ReadonlySet<string>): string[] {
   const digests = new Set([...paths].map((path) => source.file(path)?.digest));
   const files = findFiles(source, "", (_, digest) => digests.has(digest));
@@ -135,8 +138,8 @@ class Tree {
     }));
     const waited = new Set<Node>();
     for (const node of affected) {
-      // An object that waits for a Kustomization may also wait for its descendants, so it is affected if one of them
-      // is.
+      // An object that waits for a Kustomization may also wait for that Kustomization's descendants. So it is affected
+      // if any descendant is.
       const above = [...reach([node], ({ parents }) => parents)].filter((one) => !waited.has(one) && waited.add(one));
       const names = [...node.defines, ...above.map(({ object }) => readName(object))];
       for (const { holder } of names.flatMap((name) => this.#users.find(name))) affected.add(holder);
@@ -149,8 +152,8 @@ class Tree {
     const settings = new Set(this.nodes.flatMap(({ scan }) => [...scan.settings]));
     const seeds = this.nodes
       .filter(({ file, scan }) => scan.isGlobal || !this.#plainFiles.has(file!) || settings.has(file!));
-    // A ConfigMap or Secret that Git does not define may come from any chart. If a chart is affected, keep their
-    // readers.
+    // A ConfigMap or Secret that Git does not define may come from any chart. So if a chart is affected, keep every
+    // object that reads such a ConfigMap or Secret.
     const isUnknown = ({ name }: Name): boolean => this.#definers.find({ kind: undefined, name }).length === 0;
     const readers = this.nodes.filter(({ object, scan }) =>
       scan.data.some((one) => isUnknown(substitute(one, object)))

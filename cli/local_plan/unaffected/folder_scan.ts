@@ -64,15 +64,21 @@ export class FolderScan {
    * which `isPlainFile` is true.
    */
   readonly children = new Map<JsonObject, string>();
-  /** The other objects. */
+  /** The names of the defined objects that are not in `children`, including generated ConfigMaps and Secrets. */
   readonly defines: Name[] = [];
-  /** What the spec, the patches and the other Flux objects refer to. */
+  /** The names of the objects that the spec, the patches and the Flux objects in `defines` refer to. */
   readonly uses: Name[] = [];
   /** The ConfigMaps and Secrets in `uses` from which a render takes values or variables. */
   readonly data: Name[] = [];
-  /** Whether the build may rename objects, read further files, or change where its children read theirs. */
+  /**
+   * Whether the scan may be incomplete, because the build may rename objects, read further files, or change where its
+   * children read their files.
+   */
   isOpaque = false;
-  /** Whether an object changes how other Kustomizations are converted, without a reference from them. */
+  /**
+   * Whether a scanned object, such as an ImageUpdateAutomation, changes the conversion of Kustomizations that do not
+   * refer to it.
+   */
   isGlobal = false;
   /** Whether a chart may come from the repository. */
   hasGitChart = false;

@@ -19,7 +19,7 @@ export function protectFromPruning(
   { lease, clock, connectToTarget }: SwitchContext,
 ): Pick<Step, "advance" | "undo"> {
   const manager = getProtectionManager(node);
-  /** The objects that this run has protected, and that no earlier run had. Only these are undone. */
+  /** The objects that this run has protected and that no earlier run had protected. An undo affects only these. */
   const added = new Map<string, EntryKey>();
   return {
     advance: toAdvance(async (signal) => {

@@ -157,8 +157,9 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
 }
 
 /**
- * Returns a blocker for each switched object that the `readyExpr` of `node` reads, and that stays switched. Parents are
- * exempt, because they resume when `--finish` is undone, before any application can return.
+ * Returns a blocker for each object that the `readyExpr` of `node` reads and that stays switched to Convoy. There is no
+ * blocker if `node` is a parent, because parents resume when `--finish` is undone, before any application can return to
+ * Flux.
  */
 function findStaleDependencies(graph: FluxGraph, node: FluxNode, { selected }: SwitchContext): string[] {
   return graph.edgesTo(node)

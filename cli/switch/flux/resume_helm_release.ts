@@ -92,8 +92,9 @@ async function checkGeneratedValues(title: string, release: Release, context: Sw
 }
 
 /**
- * Returns a blocker if Flux would uninstall the release because its chart has another name. This runs while Convoy
- * still deploys. A dry run shows whether this version of Flux supports `chartNameChangeStrategy`, which prevents that.
+ * Returns a blocker if Flux would uninstall the release because the chart's name has changed. The check runs while
+ * Convoy still deploys the application. `chartNameChangeStrategy` prevents the uninstall, so a dry run tests whether
+ * this version of Flux supports that field.
  */
 async function checkChartName(flux: Connection, node: FluxNode, context: SwitchContext): Promise<string[]> {
   const { resource, object } = node;

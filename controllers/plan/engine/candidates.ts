@@ -129,7 +129,8 @@ async function mayEditSource(ctx: PlanContext, subject: Subject): Promise<boolea
 function listInheritedHolds(view: PlanSides, subject: Subject): string[] {
   const { key, edits } = subject;
   const { observeOnly, convertedFrom } = getSubjectRelease(subject).spec;
-  // Argo CD or Flux reads Git itself, so a hold on the following root does not delay an application that it deploys.
+  // Argo CD or Flux reads Git itself, so a hold on the following root does not delay an application that the tool still
+  // deploys.
   const isBypassed = (owner: string): boolean =>
     Boolean(observeOnly && convertedFrom && view.objects<Release>("live", "Release").get(owner)?.spec.render.convert);
   const held = edits.filter(({ owner, holds }) => owner !== key && holds.length > 0 && !isBypassed(owner));

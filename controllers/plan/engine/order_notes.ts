@@ -54,6 +54,7 @@ export function listNewCycles({ before, after }: ReleaseChange, releases: Inform
     const member = releases.get(dependencyKey(release, name));
     return (member && readApplicationName(member)) ?? name;
   };
-  // Show each converted Release under its application's name. The pattern finds them by the dot in their names.
+  // Show each converted Release under its application's name. The pattern matches the names of converted Releases,
+  // which contain a dot.
   return [{ type: "Reject", message: cycle.message.replace(/[\w-]+(\.[\w-]+)+/g, rename) }];
 }

@@ -107,8 +107,9 @@ export async function expandSet(
 }
 
 /**
- * Returns the report entry for a set that cannot be resolved with or without the change. If the change edits the set or
- * the files of one of its Releases, the entry holds the check unless the set is excluded. Otherwise it is just `note`.
+ * Returns the report entry for a set that cannot be resolved either before or after the change. If the change edits the
+ * set or the files of one of its Releases, the entry is marked `Broken`, which keeps the plan's check from passing
+ * unless the set is excluded. Otherwise `note` is returned unchanged.
  */
 async function weighBrokenSet(
   ctx: PlanContext,

@@ -127,7 +127,8 @@ function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDe
     const [namespace, name] = one.key.split("/");
     return namespace === base.metadata.namespace && setLabel(name!) === set;
   })?.toolDeletion;
-  // The simulation covers only the ApplicationSet. An Application without the finalizer uninstalls nothing.
+  // The simulation covers only the ApplicationSet, so check the Application's own finalizer here. Without the
+  // finalizer, its Release has the policy `Orphan`, and deleting the Application uninstalls nothing.
   return deletion && base.spec.deletionPolicy === "Orphan" ? { ...deletion, uninstalls: false } : deletion;
 }
 

@@ -66,7 +66,8 @@ export interface Edit extends Record<PlanSide, Unstructured | null | undefined> 
   /** Whether the edit deletes a Release without uninstalling its objects. */
   keepsObjects?: true;
   /**
-   * Set if Argo CD or Flux can delete the object that this Release or set was converted from, or if that leaves Git.
+   * Set if the Argo CD or Flux object that this Release or set was converted from is removed from Git, or if the tool
+   * can delete that object.
    */
   toolDeletion?: ToolDeletion;
   /** What the edit waits for. */

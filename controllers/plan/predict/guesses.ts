@@ -35,7 +35,8 @@ export function listGuesses(merged: unknown, shown: unknown, real: unknown): [pa
 }
 
 /**
- * Returns the paths of the guesses whose real value is in none of the `known` manifests.
+ * Returns the paths of the guesses whose real value is in none of the `known` manifests. A guess is a field that the
+ * change sets and whose real value is hidden. See {@link listGuesses}.
  * @param known versions of the object whose hidden text is masked
  */
 export function listUnknownPaths(merged: unknown, shown: unknown, real: unknown, known: readonly unknown[]): string[] {

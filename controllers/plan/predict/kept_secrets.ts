@@ -15,7 +15,7 @@ import { hasPlaceholder } from "./placeholders/placeholder.ts";
 
 export const KEPT_SECRET = "it is still on the cluster, and keeps its generated values except for renewed certificates";
 
-/** Whether the object is a Secret that this Release has, or that a Release has applied and no longer manages. */
+/** Whether the object is a Secret that this Release owns, or that a Release once applied and that now has no owner. */
 export function isKeptSecret(live: Unstructured, release: Release): boolean {
   const ownership = checkOwnership(live, release);
   return isSecret(live) && !release.spec.observeOnly &&

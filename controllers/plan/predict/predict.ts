@@ -172,7 +172,7 @@ async function predictRemoval(
       return await useCluster(ctx, run, { objects, run });
     }
     if (keepsObjects) return;
-    // Quote the error only without a cluster. With one, the base is rendered with real Secret data.
+    // Quote the error only in a plan without a cluster. With a cluster, the error may contain real Secret data.
     const cause = ctx.standIn && base instanceof RenderFailure ? `: ${base.message}` : "";
     return findings.addGap(
       "Limitation",
@@ -281,7 +281,7 @@ function replaceBase(
     // Convoy has deployed nothing, but another tool may have.
     if (base instanceof RenderFailure && selectMode(release) === "Observe") {
       const effect = "all its objects appear as added, and its deletions are unknown";
-      // Quote the error only without a cluster. With one, the base is rendered with real Secret data.
+      // Quote the error only in a plan without a cluster. With a cluster, the error may contain real Secret data.
       const cause = standIn ? `: ${base.message}` : "";
       findings.addGap("Limitation", undefined, `it cannot be rendered without the change, so ${effect}${cause}`);
     }

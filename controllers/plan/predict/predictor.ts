@@ -68,7 +68,10 @@ export class Predictor {
     return await hasChangedInputs(await this.#start(), normalize(before), normalize(after));
   }
 
-  /** Whether both sides have the same render job. They can even if the change edits a folder that the render lists. */
+  /**
+   * Whether the render job is the same before and after the merge. It can be the same even if the change edits a folder
+   * that the render lists.
+   */
   protected async hasSameJob(before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
     const ctx = await this.#start();
     const digest = (side: ReleaseSide) =>
@@ -172,7 +175,8 @@ async function renderDespiteOutage(
     findData: () => undefined,
   });
   const rendered = await renderChange(offline, change);
-  // If only the merged side needs the Secret, it must render too. Otherwise its failure is blamed on the change.
+  // If only the merged side needs the Secret, that side must also render without the cluster. Otherwise the plan would
+  // blame its failure on the change.
   const required = withheldBase ? [rendered.base] : [rendered.base, rendered.merged];
   if (required.some((side) => side instanceof RenderFailure)) return { ctx, sides };
   return { ctx: offline, sides: rendered, outage: { cause: failure.cause, message: failure.message } };

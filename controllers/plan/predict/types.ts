@@ -129,7 +129,8 @@ export interface Prediction {
   /** The IDs of the Releases that a parent deletes without uninstalling them. */
   orphanedReleases?: Set<string>;
   /**
-   * For a following root, the applications that Argo CD or Flux can delete, or that leave Git. See `simulateDeletions`.
+   * For a following root, the applications that are removed from Git, or that Argo CD or Flux can delete. See
+   * `simulateDeletions`.
    */
   toolDeletions?: ReadonlyMap<string, ToolDeletion> | undefined;
   charts?: ChangedVersion[];

@@ -1,5 +1,5 @@
 /**
- * Decides how it affects the plan's check if a Release cannot be converted, fetched or rendered after the merge.
+ * Decides the effect on the plan's check of a Release that cannot be converted, fetched or rendered after the merge.
  * @module
  */
 import type { ConvertedFrom, Release } from "../../../shared/api/mod.ts";

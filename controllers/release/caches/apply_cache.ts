@@ -64,8 +64,8 @@ export class ApplyCache {
   /** `Target.epoch` at the last apply. */
   epoch: number | undefined;
   /**
-   * The results of the dry runs that check `spec.hub.maxDelete`. The check runs before {@link reset}, so they are kept
-   * until the apply is complete.
+   * The results of the dry runs that check `spec.hub.maxDelete`. The check runs before {@link reset}, so the results
+   * survive a reset and are kept until the apply is complete.
    */
   readonly dryRuns: ApplyProgress["dryRuns"] = new Map();
   /** Whether the last reconcile stopped before it had applied all objects, only to free its worker. */

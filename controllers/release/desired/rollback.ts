@@ -93,8 +93,8 @@ async function selectStaleValues(
 }
 
 /**
- * Returns the objects of a Render, in which the Secret values that its chart once read from the cluster are replaced
- * with the current live values.
+ * Returns the objects of a Render with current Secret values. Each value that the chart once read from the cluster is
+ * replaced with the live one.
  * @param isRestored whether a pin or a rollback selected the Render. If so, workloads whose configuration stays the
  * same keep their live configuration digests
  */

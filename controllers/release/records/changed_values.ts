@@ -48,7 +48,7 @@ export async function listChangedValues(
     // Read the live object, because Argo CD or Flux may have applied the commit before Convoy saw it.
     const request = target.client.get(DATA_RESOURCES[kind], { namespace, name }, { ...impersonation(release), signal });
     const live = await ignoreForbidden(ignoreNotFound(request));
-    // A deleted object has no timestamp. Use the time at which `InSync` became False, which the deletion has caused.
+    // A deleted object has no timestamp. Use the time at which `InSync` became False, because the deletion caused that.
     const inSync = findCondition(ctx.status.conditions, "InSync");
     const times = live
       ? live.metadata.managedFields?.map(({ time }) => time)

@@ -92,8 +92,8 @@ export class ReadPredictor {
   }
 
   /**
-   * Returns the GitRepository whose files stand for those of `key`, or undefined if `key` follows another branch than
-   * the parent. If `key` does not exist, it is assumed to be the parent's repository.
+   * Returns the GitRepository from which to read the files of the repository `key`. Returns undefined if `key` follows
+   * another branch than the parent. If `key` does not exist, it is assumed to be the parent's repository.
    */
   #findRepository(key: string): GitRepository | undefined {
     const { repository } = this;

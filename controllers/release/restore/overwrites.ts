@@ -44,7 +44,8 @@ export async function recordOverwrites(
   if (overwrites?.renderRef === renderRef && status.approval?.renderRef === renderRef) return status;
   const inputs = `${renderRef} ${release.metadata.generation}`;
   if (applyCache.overwritesNothing === inputs) return rest;
-  // Skip objects in the hub, which keep their owner labels when their parent is deleted. Each child runs its own check.
+  // Skip objects in the hub, such as child Releases, because they keep their owner labels when their parent is deleted.
+  // Each child runs this check itself.
   const items = all.filter(({ group, object }) => !goesToHub(release, group) && !findSkipMarker(object));
   const isInherited = await hasFormerOwner(ctx, items);
   if (typeof isInherited !== "boolean") return isInherited;

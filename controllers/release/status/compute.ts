@@ -183,7 +183,8 @@ export function hasChildren(release: Release, inventory: ReleaseInventory | unde
  */
 function recordRollout(builder: StatusBuilder, rollout: RolloutResult | undefined): void {
   const { status, release } = builder;
-  // Reset these fields in every reconcile, so that a confirmation covers only the sets that `Applied` currently lists.
+  // Reset these fields in every reconcile. A user who confirms a blocked prune must confirm only the removed
+  // ReleaseSets that the `Applied` condition currently lists.
   status.unconfirmedSets = rollout?.unconfirmedSets;
   status.isPruning = rollout?.isPruning;
   if (!rollout) return;

@@ -1,6 +1,6 @@
 /**
- * Maintains `status.source.rollback`, which lists the Renders that a user has rolled back. It keeps them from being
- * deployed again until a fix is named or deployed.
+ * Maintains `status.source.rollback`, which lists the Renders that a user has rolled back. They are not deployed again
+ * until a user names the revision with the fix, or a fix is deployed.
  * @module
  */
 import { withChangingCommit } from "../../../shared/api/history/mod.ts";

@@ -36,7 +36,7 @@ export const onStalenessChange: Trigger = ({ heartbeats, releases }, enqueue) =>
   return [heartbeats.onChange(() => {
     const states = new Map<string, string>();
     for (const release of releases.list()) {
-      // A Release without a status is still in the backlog. Its first reconcile reads the current staleness.
+      // Skip a Release without a status, because it is still queued. Its first reconcile checks for stale results.
       if (!release.status?.conditions) continue;
       if (!isUnfinished(release) && release.spec.drift.mode !== "Correct") continue;
       const key = keyOf(release);

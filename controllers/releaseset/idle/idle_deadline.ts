@@ -13,8 +13,8 @@ import type { Pass } from "../load.ts";
 import type { CurrentInputs } from "../revisions/current_inputs.ts";
 
 /**
- * Returns the next time at which the passing of time alone can change the decision of a set that is not busy, such as
- * the expiry of a pin. The time is in ms since the epoch. Returns undefined if the set must keep polling.
+ * Returns the next deadline of a set that is not busy, in ms since the epoch. A deadline, such as the expiry of a pin,
+ * can change the set's decision although no input has changed. Returns undefined if the set must keep polling.
  * Whenever the planner depends on the current time, it must set `requeueAt` or have its deadline listed here.
  */
 export function findIdleDeadline(

@@ -14,8 +14,8 @@ import type { Fleet } from "../fleet.ts";
 const MAX_OTHERS = 3;
 
 /**
- * Returns the steps with `deployed` set in each step in which a cluster does not run the step's revision. For a step
- * whose clusters all run it, this sets `madeBy` in the step's latest history entry instead.
+ * Returns the steps with `deployed`, which counts their clusters by the revision that they run. If all clusters of a
+ * step run the step's revision, `deployed` stays unset, and `madeBy` is set in the step's latest history entry instead.
  */
 export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet, plan: Plan): StepStatus[] {
   const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
@@ -24,8 +24,8 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
     if (!revision) return status;
     const clusters = (byStep.get(step) ?? []).map(([cluster]) => fleet.find(revision, cluster)!.members)
       .filter((members) => members.length > 0);
-    // Several revisions can give a cluster the same Release specs. Of those, the cluster is counted under the one that
-    // is latest in the step's history.
+    // Several revisions can give a cluster the same Release specs. The cluster is then counted under the revision that
+    // comes last in the step's history.
     const entries = plan.progress.history.filter((entry) => entry.step === step).reverse();
     const earlier = [...new Set(entries.map((entry) => entry.revision))];
     const found = clusters.map((members) => members.filter(isDeployed)).filter((members) => members.length > 0)

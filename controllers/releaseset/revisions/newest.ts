@@ -107,8 +107,8 @@ export function addRevision(
   const shown = listShownSources(before);
   if (shown.length > 0) {
     noteSources(added, before?.sources ?? []);
-    // A retained revision has returned, as after a revert. Git snapshots are named after their files, so it reuses its
-    // old snapshots, which have the old commits. `original` records those.
+    // A retained revision is the newest again, for example after a revert. Git snapshots are named after their files,
+    // so the revision reuses its old snapshots. `original` records the old commits that those snapshots have.
     if (before?.renderRef) added.original = before.original ?? { createdAt: before.createdAt, sources: shown };
     for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= shown;
   }

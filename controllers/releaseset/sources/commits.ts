@@ -1,7 +1,7 @@
 /**
- * Resolves Git sources to commits. For each commit that changes what its Releases read, a set creates a
- * snapshot: a copy of the followed GitRepository that is fixed at that commit. It is in the same namespace as the
- * original, whose stored files it gets and whose Secrets it references. A remote base that has moved also leads to a new snapshot.
+ * Resolves Git sources to commits. A set creates a snapshot for each commit that changes the files that its Releases
+ * read, and also when a remote Kustomize base has moved. A snapshot is a copy of the followed GitRepository that is
+ * fixed at one commit. It is in the original's namespace, and uses the original's stored files and Secrets.
  *
  * The sets in the original's namespace share one snapshot for each commit. A set has its own snapshots for pull
  * requests, and for sources with dependencies, because the dependencies are part of a snapshot.
@@ -223,8 +223,8 @@ export async function resolveCommits(
     };
     // If each cluster has its own directory, there can be as many snapshots as clusters, so the last match is tried first.
     const last = sourceCache.snapshots.get(key);
-    // The pinned snapshot is tried before the other candidates, because a shared snapshot that the set has started to
-    // use since then can be older.
+    // Try the pinned snapshot before the other candidates. They can include an older shared snapshot that the set
+    // started to use after it pinned this one.
     const pinned = uses.newest?.get(key);
     const name = last?.digest === digest ? last.name : pinned && "value" in pinned && pinned.value;
     const known = name && snapshotsByKey.get(`${source.metadata.namespace}/${name}`);

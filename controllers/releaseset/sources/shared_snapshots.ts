@@ -56,8 +56,8 @@ export class SnapshotUses {
   /** The pins of the newest stored revision. */
   newest: SourcePins | undefined;
   /**
-   * The names of the Renders that store the revisions whose snapshots are in `names`. It is undefined while the set
-   * loads its revisions.
+   * The names of the Renders that store the set's revisions, as of the last {@link cover}. `names` includes the
+   * snapshots of these revisions. It is undefined while the set loads its revisions.
    */
   #renders: (string | undefined)[] | undefined;
 

@@ -94,8 +94,8 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
     try {
       const options = { subresource: "status", dropManagedFields: true, signal };
       const stored = await client.update<T>(resource, { ...source, status: next }, options);
-      // Drop the remembered writes that the cache has since received, which `get` does as a side effect. Otherwise they
-      // would pile up, because a source that is fixed to a commit is seldom read again.
+      // Call `get` for its side effect, which drops each remembered write that the cache has since received. Otherwise
+      // the writes would pile up, because a source that is fixed to a commit is seldom read again.
       for (const written of this.#written.keys()) this.get(written);
       const replaced = this.#written.get(key)?.replaced ?? new Set();
       const { resourceVersion } = source.metadata;

@@ -36,8 +36,8 @@ const BY_NAMESPACE = "source-by-namespace";
 const BY_ORIGINAL = "source-by-original";
 /**
  * How long to wait before looking for the dependencies of a shared snapshot. The delay batches the many Releases that
- * move to it at once. It holds none of them up, because their ReleaseSets have already found that they have no
- * dependencies.
+ * move to the snapshot at once. No Release has to wait for this, because a ReleaseSet uses a shared snapshot only for
+ * Releases without dependencies.
  */
 const SHARED_SNAPSHOT_DELAY_MS = 5_000;
 

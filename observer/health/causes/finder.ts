@@ -121,8 +121,8 @@ export class CauseFinder {
       .some((container) => container.livenessProbe || container.startupProbe);
     if (cause && !mayBeKilled) return { cause };
     const reported = describePod(pod, await this.#listEvents(pod), now);
-    // The probes of most containers fail at first, so a cause that only Events show means that the Pod is starting.
-    // Once a probe has run out of time, the Pod's status shows a cause too.
+    // Most containers fail their first probes, which only Events show. Such a Pod counts as starting. Once a probe has
+    // run out of time, the Pod's status shows a cause too.
     return { cause: reported, isStarting: !cause && reported !== undefined && hasRunningContainer(pod) };
   }
 

@@ -45,7 +45,7 @@ export class CausePoller {
   #intervalMs = MIN_INTERVAL_MS;
   #hasFailed = false;
 
-  /** @param recorded The recorded cause, which stands until a search replaces it. */
+  /** @param recorded The cause from the inventory. It is reported until a poll replaces it. */
   constructor(deps: PollerDeps, workload: LiveObject, recorded: Pick<InventoryEntry, "cause" | "isStarting"> = {}) {
     this.cause = recorded.cause;
     this.isStarting = recorded.isStarting ?? false;

@@ -6,7 +6,7 @@ import type { LiveObject, PodSample } from "../../live/mod.ts";
 import { AWAIT_POLL_MS, MS_PER_POD, POLL_MS, type WorkloadState } from "./tracker.ts";
 
 export interface NodeLoss {
-  /** Names the nodes. */
+  /** A message that names the lost nodes. */
   message: string;
   /**
    * - `Complete`: all Pods on the other nodes are updated and ready, and there is at least one.

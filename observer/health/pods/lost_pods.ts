@@ -15,8 +15,8 @@ const SUSPECT_MS = 15_000;
 const SILENT_MS = 60_000;
 const NODE_TTL_MS = 15_000;
 /**
- * The most Nodes to read at a time for one workload, which limits the requests if it fails everywhere. A Pod that was
- * ready needs no such read, because its own status shows the loss of its node.
+ * The maximum number of Nodes that one check of a workload reads. It limits the requests if Pods fail on every node. A
+ * Pod that was ready needs no Node read, because its own status shows the loss of its node.
  */
 const MAX_NODES = 20;
 

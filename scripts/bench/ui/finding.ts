@@ -1,4 +1,4 @@
-/** Measures how long the Fleet takes to answer a filter, a sort and the search. @module */
+/** Measures how long filtering, sorting and searching take on the Fleet page. @module */
 import type { Page } from "../../../tests/support/ui/browser.ts";
 import { createRow, type Row } from "../rows.ts";
 

@@ -39,7 +39,9 @@ export interface Attempt {
   id?: string | undefined;
   /** The abbreviated name of the Render that the rollout deployed. Convoy 0.5.0 did not record it. */
   render?: string | undefined;
-  /** For an observed Render, its changed ConfigMaps and Secrets from which other Releases read values. */
+  /**
+   * For a Render that is only observed: the ConfigMaps and Secrets that it changes and other Releases read values from.
+   */
   values?: ChangedValues[] | undefined;
 }
 

@@ -108,8 +108,8 @@ export interface DiffSection {
   /** Objects with the same change have the same one. */
   digest: string;
   /**
-   * Set if the object is a Release, a ReleaseSet or an Argo CD or Flux object, and the change affects only what it
-   * renders from.
+   * Set if the object is a Release, a ReleaseSet or an Argo CD or Flux object, and only its render inputs change, such
+   * as its values or chart version.
    */
   isInput?: true;
 }
@@ -144,8 +144,8 @@ export interface Gap {
   object?: PlanObject;
   message: string;
   /**
-   * Set for a gap that all such plans have, such as the lack of dry runs on read-only Clusters. It is shown once below
-   * the headline, and is not counted in the headline.
+   * Set for a gap that comes from the setup and not from the change, such as the lack of dry runs on read-only
+   * Clusters. It is shown once below the headline, and is not counted in the headline.
    */
   isCaveat?: true;
 }

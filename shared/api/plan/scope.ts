@@ -33,7 +33,7 @@ export function describeScope(members: readonly Member[], withNamespace: boolean
   const applications = sortUnique(places.map(({ title }) => title));
   const clusters = sortUnique(places.map(({ cluster }) => cluster));
   const pairs = sortUnique(places.map(({ title, cluster }) => `${title} on ${cluster}`));
-  // An Argo CD Application has one Release for each of its sources, so converted Releases can share a pair.
+  // An Argo CD Application has one Release for each source, so converted Releases can have the same title and cluster.
   const isConverted = members.every(({ origin }) => origin);
   // "a, b on x, y" is true only if both are on both clusters.
   if ((isConverted || pairs.length === members.length) && applications.length * clusters.length === pairs.length) {

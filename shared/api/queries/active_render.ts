@@ -21,8 +21,9 @@ export function nextRender(status: ReleaseStatus | undefined): ReleaseStatus["ne
 }
 
 /**
- * Lists the retained Renders that succeeded before the current one, ending with the latest. After a rollback, those are
- * the ones before its target. After an automatic rollback, the last one is the Render that the Release has returned to.
+ * Lists the retained Renders that succeeded before the current one, oldest first. After a rollback, the list has only
+ * the Renders that precede the rollback's target. After an automatic rollback, it also has that target, as its last
+ * entry.
  */
 export function listRollbackRenders(status: ReleaseStatus | undefined): RenderRow[] {
   const { history = [], renders = [] } = status ?? {};

@@ -48,7 +48,10 @@ export interface CommitClusters {
   names: string[];
   count: number;
   state: Placement;
-  /** When the clusters reached `state`. For `Deployed`, when they got this commit, even if they now run a later one. */
+  /**
+   * When the clusters reached `state`. For `Deployed`, it is when they got this commit, even if they now run a later
+   * one.
+   */
   since?: string | undefined;
   /** The later commit to the application that they run, which includes this one. For `Reverted`, it is the revert. */
   laterCommit?: CommitInfo | undefined;

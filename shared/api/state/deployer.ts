@@ -44,10 +44,11 @@ export function readDeployer(
   const state = object?.state ?? "Unreadable";
   // A converted Release applies nothing while the tool's object still runs. Any other Release applies regardless.
   if (!observeOnly) return { type: convertedFrom && (state === "Active" || state === "Detached") ? "Tool" : "Convoy" };
-  // An ApplicationSet that is not converted to one Release per Application is never stopped by a switch.
+  // A switch never stops an ApplicationSet that is converted as a whole, so Argo CD keeps deploying it.
   if (convertedFrom && !DEPLOYER_GROUPS.has(convertedFrom.kind)) return { type: "Tool" };
   if (state === "Unreadable") return { type: "Unknown" };
-  // A detached object applies its old spec, so a commit to the spec is deployed by neither tool.
+  // A `Detached` Flux object still runs, but its parent no longer updates its spec. Neither tool deploys a commit that
+  // changes the spec.
   if (state !== "Stopped" && state !== "Detached") return { type: "Tool" };
   return { type: "Neither", isSwitching: object!.switch === "InProgress", needsAttention: !object!.switch };
 }

@@ -3,7 +3,8 @@ import { DEFAULT_ROLLOUT_TIMEOUT } from "../durations.ts";
 import type { Release } from "../kinds/types.ts";
 
 /**
- * The limit is long, so that only a hook or a rollout that hangs reaches it. A retry would interrupt a slow migration.
+ * The limit is long, so that only a hook or a rollout that hangs reaches it. With a shorter one, the retry after the
+ * timeout could interrupt a slow database migration.
  */
 const EXTENDED_LIMIT_MS = 3_600_000;
 

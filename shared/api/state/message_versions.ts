@@ -22,9 +22,9 @@ export function nameAppliedRender(release: Release): string | undefined {
 }
 
 /**
- * In a message, replaces each commit to which a set has pinned its Releases with the last commit that changed the
- * revision's inputs. A Release learns the latter only when its rollout starts, so a Release that waits or cannot render
- * reports the pinned commit.
+ * Rewrites the commits in a message. A set pins its Releases to a commit, which is replaced with the last commit that
+ * changed the revision's inputs. A Release that waits or cannot render reports the pinned commit, because it learns the
+ * other one only when its rollout starts.
  */
 export function nameCommits({ status }: Pick<ReleaseSet, "status">, message: string): string {
   const all = (status?.revisions ?? []).flatMap((

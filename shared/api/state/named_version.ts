@@ -7,7 +7,10 @@ import { readRevision } from "./versions.ts";
 export type NamedVersion = Pick<HistoryEntry, "revision" | "commit" | "changedBy">;
 export type RenderKey = NamedVersion & { renderRef: string; time?: string };
 
-/** Returns the last commit that changed the Render's inputs, so that a commit to another application does not rename it. */
+/**
+ * Returns the last commit that changed the Render's inputs. A commit to another application therefore does not change
+ * the version that is shown.
+ */
 export function findVersion({ status }: Release, render: RenderKey): NamedVersion {
   const { history = [], next } = status ?? {};
   const rollouts = history.filter(({ renderRef }) => renderRef === render.renderRef);

@@ -1,4 +1,8 @@
-/** Decides how far a revision of an input has come. docs/reference/commits.md has the states that users see. @module */
+/**
+ * Determines the rollout state of one revision of a Release's input, such as a commit. docs/reference/commits.md lists
+ * the states that users see.
+ * @module
+ */
 import type { ReleaseStatus } from "../kinds/release_status.ts";
 import type { GitRepository, Release } from "../kinds/types.ts";
 import { getSelectedRevisions, haveSameRevisions, type Revisions } from "../queries/input_revisions.ts";

@@ -141,7 +141,8 @@ export function readRunningVersions(set: Pick<ReleaseSet, "status">, status: Ste
     items: isDue && status.versions ? listRevisionVersions(set, step, revision) : [],
     phase: state === "Failed" ? "failed" : "pending",
   };
-  // An incomplete list may omit an item that runs, so only another version of the item proves a change.
+  // If `running` is truncated, an item that it lacks may run anyway. The item then counts as added only if `running`
+  // has another version of it.
   const replaced = running.filter((item) => !items.includes(item)).map(removeVersion);
   const added = items.filter((item) =>
     !running.includes(item) && (running.length < MAX_STEP_VERSIONS || replaced.includes(removeVersion(item)))

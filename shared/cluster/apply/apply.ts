@@ -143,7 +143,8 @@ class Apply {
   /** Immutable fields that admission rewrites on creation. Their live values are sent. */
   #rewrittenFields: readonly string[] | undefined;
   /**
-   * The manifest with the annotation that lists the fields which the cluster cannot change back, once those are known.
+   * The manifest with an annotation that lists the fields that the cluster cannot change back. Unset until such fields
+   * are found.
    */
   #marked: Unstructured | undefined;
 

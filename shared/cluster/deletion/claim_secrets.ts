@@ -29,8 +29,8 @@ export async function findNeedingClaims(
   const { namespace = "" } = secret.metadata;
   return [
     ...claims.length > 0 ? selectBoundClaims(await reader.list(CLAIMS, namespace), claims) : [],
-    // With `delete-data` on the Secret, the user accepts losing access to the data that other Releases store for this
-    // one.
+    // Skip the claims of servers, such as a shared database, if the Secret has `delete-data`. With that annotation, the
+    // user accepts losing access to the data there.
     ...client && !allowsDataLoss(secret) ? await findServerClaims(namespace, client, reader) : [],
   ];
 }

@@ -96,7 +96,8 @@ function parseSettings(name: string, text: string): Setting[] {
   for (const line of lines.filter((one) => !/^\s*([#;]|\/\/|$)/.test(one))) {
     section = /^\s*\[+([\w.-]+)\]+\s*$/.exec(line)?.[1] ?? section;
     const [, { length: indent } = "", key, value = line] = ASSIGNMENT.exec(line) ?? [];
-    // The lines of compact JSON have no indentation, so an object lasts until its closing brace.
+    // Compact JSON has no indentation, so a key followed by `{` gets the indent -1. It then stays a parent of the
+    // following keys until its closing brace.
     if (key) parents = parents.filter((parent) => parent.indent < indent);
     const path = [name, section, ...parents.map((parent) => parent.key), key ?? ""];
     settings.push({ name: key ? path.join(" ") : "", value });

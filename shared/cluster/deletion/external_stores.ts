@@ -45,8 +45,8 @@ export async function usesExternalStore(namespace: string, client: Client, reade
     const isAddress = STORE_NAME.test(words) && ADDRESS_NAME.test(words);
     const { value } = setting;
     if (value === undefined || value.startsWith("vault:")) {
-      // An unreadable address counts as external, unless the Render has `delete-data`. The missing Secret may then
-      // belong to an operator's database that has just been deleted.
+      // An unreadable address counts as external, unless an object of the Render has `delete-data`. In that case, the
+      // address may be missing because an operator's database has just been deleted together with its Secret.
       if (isAddress && !client.objects.some(allowsDataLoss)) return true;
       continue;
     }

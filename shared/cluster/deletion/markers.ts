@@ -56,7 +56,10 @@ export function findKeepMarker(object: Marked, cause: DeletionCause): string | u
   return undefined;
 }
 
-/** Like {@link findKeepMarker}, but also keeps a CRD of a Release that replaces an Application. Argo CD tracks no CRDs. */
+/**
+ * Like {@link findKeepMarker}, but also keeps the CRDs of a Release that replaces an Argo CD Application, because Argo
+ * CD does not delete CRDs either.
+ */
 export function findKeepReason(object: KubeObject, cause: DeletionCause, { spec }: Release): string | undefined {
   const isKept = spec.render.argocd && object.kind === "CustomResourceDefinition" &&
     (cause === "prune" || cause === "uninstall") && object.metadata.annotations?.[PRUNE_ANNOTATION] === undefined;

@@ -66,8 +66,8 @@ export interface DeleteOptions {
   /** The data that may need the object. Set only for a Secret with generated values. */
   uses?: SecretUses | undefined;
   /**
-   * Whether both the Secret and an object of another kind in its Render have `delete-data`. That allows deleting the
-   * data, but the Secret is still kept while remaining data may need it.
+   * Whether `delete-data` is on both the Secret and an object of another kind in its Render. The annotation then does
+   * not skip the check of `uses`, so the Secret is kept while any remaining data may need it.
    */
   sharesDeleteData?: boolean;
   /** The manifest explicitly requests this deletion. That covers the object's own data, but not other objects. */

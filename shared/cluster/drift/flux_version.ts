@@ -16,9 +16,9 @@ const IMMUTABLE_TEMPLATES = new Map([["batch/v1 Job", "template"], ["apps/v1 Sta
 type Same = (path: readonly Step[], live: JsonValue, desired: JsonValue) => boolean;
 
 /**
- * For an observing Release, returns a function that tells whether two values differ only because of the suffix. A
- * checksum of another manifest covers that manifest's labels, so its difference is ignored too. A real change of that
- * manifest still shows as drift of its own object.
+ * For an observing Release, returns a function that tells whether two values differ only because of the suffix. It also
+ * ignores a different checksum, such as `checksum/config`, because the checksummed manifest has the suffix in its
+ * labels. A real change of that manifest still shows as drift of its own object.
  */
 export function compareWithoutSuffix(release: Release, object: Unstructured): Same | undefined {
   return release.spec.observeOnly ? createComparison(release, object) : undefined;

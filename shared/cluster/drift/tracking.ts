@@ -32,7 +32,8 @@ export const FLUX_FORCE = "kustomize.toolkit.fluxcd.io/force";
 /** Returns `result` with the tracking metadata of `live`. */
 export function withLiveTracking(result: Unstructured, live: Unstructured, release?: Release): Unstructured {
   const { convertedFrom, render } = release?.spec ?? {};
-  // Flux keeps its `force` setting in the Kustomization's spec and not on the objects, so ignore that annotation too.
+  // Flux keeps `force` in the Kustomization's spec and not on the objects. If the Release has that setting, ignore the
+  // `force` annotation too.
   const isForced = convertedFrom?.force || render?.commonAnnotations?.[FLUX_FORCE] !== undefined;
   const metadata = { ...result.metadata };
   const keys = {

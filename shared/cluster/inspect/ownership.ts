@@ -88,7 +88,10 @@ export function listOwningRoots(release: Release, roots: ReadonlyMap<string, Roo
   return [...roots.values()].filter((root) => mayOwnPods(root) && !goesToHub(release, root.group));
 }
 
-/** Whether the object has the Release's owner label, or belongs to the application of another tool that it observes. */
+/**
+ * Whether the object has the Release's owner label, or Argo CD or Flux has deployed it for the application that the
+ * Release observes.
+ */
 export function isOwned(object: Unstructured, release: Release): boolean {
   const owner = checkOwnership(object, release);
   return owner === "own" ||

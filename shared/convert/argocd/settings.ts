@@ -51,7 +51,7 @@ const OTHER_KEYS: [RegExp, string?, Impact?][] = [
   ],
 ];
 
-/** Like {@link OTHER_KEYS}, for argocd-cmd-params-cm. */
+/** The rules for reporting the settings of argocd-cmd-params-cm. {@link OTHER_KEYS} has those for argocd-cm. */
 const OTHER_PARAMETERS: [RegExp, string?][] = [
   [/^applicationsetcontroller\.dryrun=true$/, "a ReleaseSet creates, updates and deletes its Releases"],
   [
@@ -65,7 +65,8 @@ const OTHER_PARAMETERS: [RegExp, string?][] = [
   [/^controller\.sync\.timeout\.seconds=[1-9]/, "it is raised to 5m, because a Release also waits for health"],
   [/^controller\.sync\.wave\.delay\.seconds=(?![0-2]$)/, "Convoy does not pause between waves"],
   [/^reposerver\.allow\.oob\.symlinks=true$/, "Convoy follows no symbolic link that leaves the repository"],
-  // The remaining entries are not reported. First, other values of the keys above, and keys that the conversion reads.
+  // Settings that match the remaining patterns are not reported. The first group has the harmless values of the keys
+  // above, and the keys that the conversion reads.
   [/^\w+\.(dryrun|enable\.(progressive\.syncs|git\.submodule)|sync\.(timeout|wave\.delay)\.seconds)=/],
   [/^reposerver\.(allow\.oob\.symlinks|include\.hidden\.directories)=/],
   [/^applicationsetcontroller\.(policy|enable\.(policy\.override|new\.git\.file\.globbing))=/],

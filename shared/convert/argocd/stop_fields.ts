@@ -47,8 +47,8 @@ export function removeStopRules({ kind, spec }: JsonObject): void {
   if (!Array.isArray(rules)) return;
   spec[key] = rules.filter(isNeeded);
   if (!rules.some(isNeeded)) delete spec[key];
-  // Remove the option too, because reported differences name the other options by index, which it could shift. It stays
-  // if the parent has other ignore rules, because those depend on it.
+  // Remove RespectIgnoreDifferences too. Reported differences name sync options by index, so adding it could change
+  // their messages. The option stays if the parent has other ignore rules, because those rules depend on it.
   const policy = getObject(spec, "syncPolicy");
   if (rules.length > 0 && !rules.some(isNeeded) && Array.isArray(policy.syncOptions)) {
     policy.syncOptions = policy.syncOptions.filter((option) => option !== RESPECT);

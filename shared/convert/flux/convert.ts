@@ -125,8 +125,8 @@ export class Converter {
       getFolderSource: (folder) => this.#getFolderSource(node, conversion, folder),
     };
     const release = await (isChart ? convertHelmRelease : convertKustomization)(context);
-    // Flux does not restart a workload when its configuration changes, so an import turns that off. Under a following
-    // root, `convertedFrom` already has this effect.
+    // Flux does not restart a workload when its configuration changes, so an imported Release does not either. Under a
+    // following root, `convertedFrom` already turns these restarts off.
     if (!node.cluster.isFollowed) release.render = { ...release.render as Spec, restartOnConfigChange: false };
     useFluxStatus(node, release, conversion);
     convertDeletion(node, release, conversion);

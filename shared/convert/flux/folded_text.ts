@@ -10,8 +10,8 @@ import type { Substituted } from "./variables.ts";
 const MAX_TEXTS = 100;
 
 /**
- * Adds a note to each object with a folded text (`>`) in which an indented line follows another. When Kustomize writes
- * such a text as YAML, it doubles that line break. An imported Release keeps the text as it is.
+ * Adds a note to each object that has a folded YAML scalar (`>`) with indented lines. Flux adds a blank line before
+ * those lines when Kustomize writes the scalar as YAML, but an imported Release keeps the text as it is.
  */
 export async function noteFoldedText(
   { objects, files = new Set() }: BuiltFolder,

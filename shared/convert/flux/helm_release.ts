@@ -160,7 +160,7 @@ async function readChart(context: ReleaseContext): Promise<Chart> {
 /** Converts a chart template that has the fields of an OCIRepository, from which helm-controller creates one. */
 function readInlineRepository({ node, conversion, spec }: ReleaseContext): Chart {
   const template = spec.at("chart.spec");
-  // Ignore these HelmChart fields: the API server can fill in their defaults, and it refuses any other values here.
+  // Ignore these HelmChart fields. In this form of template, the API server accepts only their default values.
   template.ignore("version", "reconcileStrategy");
   const { kind, spec: registry, artifact } = convertOciRepository(node, conversion, template);
   const name = conversion.addSource(kind, { ...registry, interval: registry.interval ?? spec.string("interval") });

@@ -9,7 +9,7 @@ import { type FluxCluster, type FluxNode, isFluxObject, type Substitute } from "
 
 const NAME = new RegExp(VARIABLE_NAME);
 const CLUSTER_VARIABLE = "which only the cluster can read";
-/** Finds the placeholders of {@link FluxCluster.inventsVariables}. */
+/** Matches the placeholders that {@link FluxCluster.inventsVariables} substitutes for unknown variables. */
 export const INVENTED_VALUE = /\bplaceholder-for(-[a-z\d]+)+/g;
 /** Matches the fields that select the files to deploy. A placeholder in one of them would select no files. */
 const SELECTING_FIELD = /^spec\.(path|components|sourceRef|chart|chartRef|url|ref)\b/;

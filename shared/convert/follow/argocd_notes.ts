@@ -24,7 +24,7 @@ const OTHER_RESTRICTIONS = [
 
 const KNOWN_PROJECT_FIELDS = [
   ...OTHER_RESTRICTIONS,
-  // These become blockers.
+  // Restrictions in these fields are reported as blockers of a switch.
   ...["sourceRepos", "destinations", "clusterResourceWhitelist", "namespaceResourceWhitelist", "syncWindows"],
   // These decide who may use Argo CD, and what it displays.
   ...["description", "roles", "sourceNamespaces", "orphanedResources"],

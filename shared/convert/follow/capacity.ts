@@ -13,17 +13,17 @@ import type { OutputObject } from "../conversion.ts";
 import { isRelease, readOrigin } from "./assemble.ts";
 
 const MIB = 2 ** 20;
-/** The hub's limit for a request, less room for metadata and for the placeholders of refused objects. */
+/** The hub's size limit for a request, minus room for metadata and for the placeholders of refused objects. */
 const MAX_REQUEST_BYTES = 3 * MIB - 16 * 1024;
 /**
  * The size of one entry of the root's inventory, without its kind, namespace and name. It is the size in the health
  * loop's write, which is the largest write to the inventory.
  */
 const ENTRY_BYTES = 244;
-/** The limits of a render, less room for labels. */
+/** The size limits of a render, minus room for labels. */
 const MAX_TOTAL_BYTES = 60 * MIB;
 const MAX_TOTAL_VALUES = 1_400_000;
-/** A child that has caused this share of its parent's growth fails instead of the parent. */
+/** If one child accounts for this fraction of its parent's growth, the child fails instead of the parent. */
 const MAIN_SHARE = 0.9;
 
 const FIX = "correct it, or divide the repository among several roots";

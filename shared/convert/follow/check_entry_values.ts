@@ -25,9 +25,9 @@ import { type EntryCheck, listValuesSecrets, type Root } from "./following.ts";
 type Values = Record<string, string>;
 
 /**
- * Converts a commit, and ensures that no wrong value is deployed. If converting with references yields other
- * applications than converting with the real values, it first stops hiding the values that the commit's files contain
- * anyway. It then holds the applications that still differ.
+ * Converts a commit, and ensures that no wrong value is deployed. It compares a conversion that has references to the
+ * hidden values with one that has the real values. If they differ, it stops hiding the values that the commit's files
+ * contain anyway. It then holds the applications that still differ.
  * @param root if it already has a `check`, it is converted only once, and `values` is not used
  * @param values the data of the root's Secret
  * @throws ArtifactError, RenderError
@@ -105,8 +105,8 @@ function findWrong(
     isRelease(one) && listSourceNames(one).some((name) => names.has(name))
   );
   const last = previous.objects.filter(isRelease).map(readOrigin);
-  // Children that are recalled from an earlier build's outline have the same wrong value in both conversions. The
-  // comparison cannot detect that, so those that were held before stay held.
+  // Children that come from the outline of an earlier build have the same wrong value in both conversions, so the
+  // comparison cannot detect it. Keep holding such a child if it was held before.
   const unchecked = last.filter(({ error, blockers, parents }) =>
     (error ?? blockers?.[0]?.message)?.includes(report.lacksEntryValue) &&
     parents?.some((key) => following.isRecalled(key))

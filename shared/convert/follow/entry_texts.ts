@@ -138,7 +138,7 @@ function visit(value: JsonValue, path: string, isValue: boolean, replace: Replac
     return visitYaml(value, path, replace, stringifyJson);
   }
   const isParameter = /\.(helm\.parameters|plugin\.env|extVars|tlas)\.value$/.test(path);
-  // In a parameter, Helm reads only such integers as numbers. Other values, such as `1.5` or `007`, are strings.
+  // Helm reads a parameter as a number only if it is a plain integer. Values such as `1.5` or `007` are strings.
   const isText = /\.helm\.parameters\./.test(path) && /\d/.test(value) && !/^([1-9]\d*|[-+]\d+)$/.test(value);
   if ((isVariable || isParameter) && !isText && isTyped(value)) return replaceTyped(value, path, replace);
   return replaceParts(value, isParameter ? PARAMETER_SEPARATOR : SEPARATOR, (text) => replace(text, path));

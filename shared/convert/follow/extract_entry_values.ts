@@ -39,7 +39,7 @@ export interface EntryValues {
    * the Secret would change the converted Releases.
    */
   readable: string[];
-  /** The fields whose value is not in the repository, and is hidden although that changes applications. */
+  /** The fields whose value is not in the repository, and is hidden even though that changes the converted Releases. */
   lacking?: string[];
 }
 
@@ -50,9 +50,10 @@ type Split = Pick<EntryValues, "settings" | "values">;
  * the new settings and the data for the root's Secret. A text is not hidden if the repository contains it, or if it is
  * a part of a name, a namespace, an address or another setting of an application.
  * @param live the tool's objects on the cluster
- * @param open returns undefined if the repository cannot be read from here, which then counts as having no text
- * @param mustMatch whether a text stays readable if hiding it would change an application. Such a number always stays
- * @param salt makes each reference depend on its text, instead of on its place
+ * @param open opens the repository. If it returns undefined, the repository is assumed to contain none of the texts
+ * @param mustMatch whether a text stays readable if hiding it would change an application. A number stays readable in
+ * that case even without `mustMatch`
+ * @param salt makes each reference depend on its text, instead of on the field that contains it
  */
 export async function extractEntryValues(
   settings: ConvertSettings,
@@ -120,7 +121,8 @@ function hideTexts(settings: ConvertSettings, isHidden: (text: string, key: stri
   const counts = new Map<string, number>();
   const objects = replaceTexts(settings, (text, place, isNumber) => {
     counts.set(place, (counts.get(place) ?? 0) + 1);
-    // Without a salt, derive the ID from the place, because an unsalted digest of the text would confirm a guess.
+    // Without a salt, derive the ID from the field's location. An unsalted digest of the text would let anyone check a
+    // guess of the text.
     const id = sha256(salt ? `${salt} ${text}` : `${place} ${counts.get(place)}`).slice(0, 12);
     const reference = isNumber ? createNumberReference(id, text) : ENTRY_VALUE_PREFIX + id;
     const key = getEntryValueKey(reference);

@@ -18,7 +18,10 @@ const repository: Repository = {
 const application = (source: object): JsonObject =>
   ({ kind: "Application", metadata: { name: "root" }, spec: { source } }) as JsonObject;
 
-/** Returns the stored object with `#` for each reference to a text and 0 for each to a number, and the values of the Secret. */
+/**
+ * Returns the stored object and the values of the Secret. In the object, each reference to a text is replaced with `#`,
+ * and each reference to a number with 0.
+ */
 async function extract(object: JsonObject, tool = "ArgoCD", isReadable = true): Promise<[JsonObject, string[]]> {
   const live = [application({ targetRevision: "release-7", helm: { valuesObject: { a: "secret" } } })];
   const open = () => Promise.resolve(isReadable ? repository : undefined);

@@ -29,7 +29,7 @@ const TOOL_API = /^(argoproj\.io|(kustomize|helm)\.toolkit\.fluxcd\.io)\//;
 
 /**
  * Returns a digest of the object's spec, and of the files that it reads now or has read in its last successful build.
- * Without such a build, its descendants have no Releases, so their files count too.
+ * If no build has succeeded, the object's descendants have no Releases of their own, so their files count too.
  */
 export async function digestFailedInputs(following: Following, from: InputObject): Promise<string> {
   const checkout = following.checkout as ArtifactCheckout;
@@ -107,7 +107,10 @@ function listFluxPaths(spec: JsonValue, isEntry: boolean): Paths {
   return { folders: isEntry ? folders.map(cleanPath) : toInnerPaths(folders), valuesFiles: [] };
 }
 
-/** Normalizes the paths and omits the top folder, because that path may refer to any repository. */
+/**
+ * Normalizes the paths. Omits the top folder (`.`), because every repository has one, so the path may refer to another
+ * repository.
+ */
 function toInnerPaths(paths: readonly string[]): string[] {
   return paths.map(cleanPath).filter(Boolean);
 }

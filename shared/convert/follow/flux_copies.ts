@@ -20,8 +20,9 @@ export function reportCopies({ report, root: { settings } }: Following, cluster:
   for (const node of [...cluster.nodes.values()].filter(deploys)) {
     const outcome = report.all.get(node.key);
     if (!outcome) continue;
-    // The objects for which an outdated copy would stop updates. Flux keeps running a parent until the migration is
-    // finished, and neither a HelmRepository nor the followed branch selects a version, so those are left out.
+    // List the objects for which an outdated copy would stop updates. A parent is left out, because Flux keeps running
+    // it until the migration is finished. A HelmRepository and the followed branch are left out, because they select no
+    // version.
     const frozen = [
       ...node.content?.hasFluxObjects ? [] : [node],
       ...listSources(node).filter((source) => source.kind !== "HelmRepository" && !cluster.findFollowed!(source)),

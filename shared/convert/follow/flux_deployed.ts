@@ -8,9 +8,9 @@ import type { Following } from "./following.ts";
 import type { Takeovers } from "./takeover.ts";
 
 /**
- * Restores the form that certain settings had in the last spec of each switched Release, unless a commit has changed
- * the setting. A new form of the same setting would start a rollout. That would restart Pods if an image is written
- * differently, and would rerun a Job that its TTL has removed.
+ * Keeps certain settings of each switched Release written as in its last spec, unless a commit has changed them. A
+ * newer converter may write the same setting differently, such as an image with both a tag and a digest. That would
+ * start a rollout, which can restart Pods and rerun a Job that its TTL has removed.
  */
 export function keepDeployedSettings({ root, report }: Following, takeovers: Takeovers): void {
   const previous = new Map(root.previous.objects.filter(isRelease).map((one) => [one.metadata.name, one]));

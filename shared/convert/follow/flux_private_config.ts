@@ -25,8 +25,8 @@ export function hidePrivateConfigMaps(following: Following, outcome: Outcome, cl
 
 /**
  * Makes the Release of a HelmRelease with `kubeConfig` read its private ConfigMaps as Secrets. Such a Release reads
- * copies in the hub, where the role `view` can read every ConfigMap. An existing Release keeps the kind that it already
- * reads, because the hub has no copy of the other kind.
+ * copies in the hub, where the role `view` can read every ConfigMap. An existing Release that reads a copy as a
+ * ConfigMap or as a Secret keeps doing so, because the hub has no copy of the other kind.
  * @returns the private copies that stay ConfigMaps
  */
 function hideHubCopies(

@@ -8,7 +8,10 @@ import { getField, getItems, getObject } from "../../base/json_fields/mod.ts";
 import { ConversionError } from "../fields.ts";
 import { getObjectKey, type InputObject } from "../objects.ts";
 
-/** How many levels of a tree may have the same folder. Argo CD's users often reuse one chart for each level. */
+/**
+ * How many levels of a tree may build the same folder, by kind. Applications get more, because an app of apps often
+ * reuses one chart at each level.
+ */
 const MAX_LEVELS: Record<string, number> = { Kustomization: 3, Application: 5 };
 
 export class Refusals {

@@ -19,7 +19,7 @@ export class Takeovers {
 
   /**
    * @param previous the origins in the root's last Render, if there is one
-   * @param stopped those of {@link listReturning} whose objects are still stopped on the cluster
+   * @param stopped the keys from {@link listReturning} whose objects are still stopped on the cluster
    */
   constructor(
     private readonly settings: ConvertSettings,

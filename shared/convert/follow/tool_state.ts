@@ -19,7 +19,8 @@ export function readToolState(live: KubeObject): ToolState {
   const { annotations = {}, labels = {} } = live.metadata;
   const hasRecord = SWITCH_RECORD in annotations;
   if (live.kind === "ApplicationSet") return hasRecord ? "Stopped" : "Active";
-  // The destination alone means `Stopped`, because a parent's sync can write it again after the annotation is removed.
+  // The placeholder destination means `Stopped` even without the switch's annotation, because a parent's sync can write
+  // that destination again after the annotation is removed.
   if (Object.values(getObject(live, "spec", "destination")).includes(STOPPED_DESTINATION)) return "Stopped";
   const isOff = live.kind === "Application"
     ? /^(1|t|true)$/i.test(annotations[SKIP_RECONCILE] ?? "") || (hasRecord && !canSync(live))

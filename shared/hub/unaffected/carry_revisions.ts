@@ -72,8 +72,8 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
 }
 
 /**
- * Whether the Release is rolled out or observes, and no later commit has changed its own files. Such a commit may still
- * affect the Release's parent.
+ * Whether the Release is rolled out or only observes, and no later commit has changed its own files. A later commit may
+ * still affect the Release's parent.
  */
 export function hasUnchangedFiles(repositories: Repositories, release: Release): boolean {
   return (release.spec.observeOnly || isTrue(release, "RolloutSucceeded")) && hasHandledFiles(repositories, release);
@@ -109,8 +109,8 @@ function isObserving(release: Release): boolean {
   const { next, attemptedRevision, toolObject } = status!;
   if (!next?.observed || next.observed.generation !== metadata.generation || spec.hub) return false;
   const { Applied, InSync } = readReleaseState(release).conditions;
-  // Keep the recorded commit while the Release is out of sync and waits for Argo CD or Flux. The drift loop compares
-  // that commit with the tool's, and cannot use the GitRepository instead.
+  // Return false while the Release is out of sync and waits for Argo CD or Flux, so that it keeps its recorded commit.
+  // The drift loop compares that commit with the tool's, and cannot use the GitRepository instead.
   const awaitsTool = spec.convertedFrom && InSync.current?.status === "False" && !isSyncedByReport(InSync.current) &&
     toolObject?.state !== "Absent";
   return !awaitsTool && next.revision === attemptedRevision && Applied.current?.reason === "ObserveOnly";

@@ -169,8 +169,8 @@ export async function listApplications(scopes: ReadonlyMap<CommitScope, Applicat
     !isParent || !hasOthers || hold || state === "Failed" || !hasAppliedCommit(scope, owner as Release)
   );
   const groups = [...Map.groupBy(shown, ({ owner }) => owner)];
-  // The order matters, because only the first entry for an application is used. Its own result comes before the result
-  // that it has as a reader of changed values.
+  // The order matters, because only the first entry for an application is used. An application's own result must come
+  // before its result as a reader of changed values.
   return [...removed, ...groups.map(([owner, own]) => describeApplication(own[0]!.scope, owner, own)), ...readers];
 }
 

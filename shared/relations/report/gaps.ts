@@ -1,7 +1,7 @@
 /**
- * Lists the applications that lack a commit on some cluster, called *gaps*, from the report of
- * `convoy status --revision`. A promotion and a parent's rollout can continue past a soak period, an approval or an
- * unreachable cluster, but `convoy wait --revision` must keep waiting.
+ * Lists the *gaps* of a commit, which are the applications that lack it on some cluster. They come from the report of
+ * `convoy status --revision`. A promotion or a parent's rollout can move on while a cluster still waits for a soak
+ * period or an approval, or is unreachable. `convoy wait --revision` uses the gaps to keep waiting for that cluster.
  * @module
  */
 import { type Release, type ReleaseSet, SET_NEXT } from "../../api/mod.ts";
@@ -41,8 +41,8 @@ const MAX_GAPS = 10;
 const MAX_NAMES = 5;
 
 /**
- * The states of the report in which no cluster is waiting for the commit. Of the other states, `convoy wait` keeps
- * waiting only in those of `OPEN`.
+ * The states of the report in which no cluster is waiting for the commit. `OPEN` lists the only states in which `convoy
+ * wait` keeps waiting.
  */
 const SETTLED = ["Deployed", "Unchanged", "Observed", "Reverted", "Removed"];
 const OPEN = ["Waiting", "RollingOut"];

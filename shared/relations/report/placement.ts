@@ -178,8 +178,8 @@ function findArrival({ changes }: CommitScope, release: Release, age: number): s
   );
   if (!attempt?.id || findNewestAge(branch, attempt.first) > age) return undefined;
   const time = findAttemptEntry(release.status?.history, attempt)?.finishedAt ?? rfc3339(readStartTime(attempt));
-  // A rollout that finished before the commit was fetched does not count. A revert can take over such a rollout from an
-  // earlier rollback.
+  // A rollout that finished before the commit was fetched does not count. That happens if the commit is a revert, and
+  // reuses the rollout of an earlier rollback.
   return Date.parse(time) < Date.parse(branch.commits[age]!.fetchedAt) ? undefined : time;
 }
 

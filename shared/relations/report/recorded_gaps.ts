@@ -41,7 +41,7 @@ export interface CommitGap {
   /** Names the application and the clusters. */
   summary: string;
   cause: string;
-  /** The first step that needs an approval to start the commit, and the CLI flags that select the step before it. */
+  /** The first step at which the commit needs an approval, and the CLI flags that select the step before it. */
   approval?: { step: string; earlierStepFlags: string | undefined } | undefined;
 }
 

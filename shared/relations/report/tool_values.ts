@@ -54,8 +54,8 @@ export async function listValueReaders(
     const own = changes.filter(({ supplier, reference }) =>
       supplier !== reader && clusterKey(supplier) === clusterKey(reader) && references.includes(reference)
     );
-    // An object that has moved to another supplier also appears as removed from the former one. That removal is
-    // skipped.
+    // If a ConfigMap or Secret has moved to another supplier, it also appears as removed from the former supplier. Skip
+    // that removal.
     const change = own.find(({ reference, isRemoved }) =>
       !isRemoved || own.every((one) => one.reference !== reference || one.isRemoved)
     );

@@ -35,7 +35,7 @@ export function readObservedResult(scope: CommitScope, stored: Release): CommitR
     return result;
   }
   const message = `${formatApplication(release)}: ${describeDeployer(release)}`;
-  // The commit does not wait in this case, because no command would end the wait.
+  // Do not wait if no switch is running and none needs attention, because no command would end the wait.
   if (!deployer.isSwitching && !deployer.needsAttention) return { state: "Unrelated", message };
   const tool = getToolName(release);
   const description = `Neither ${tool} nor Convoy deploys an application until its switch is completed or undone`;

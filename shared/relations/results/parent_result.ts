@@ -105,7 +105,7 @@ function describeUnpruned(scope: CommitScope, parent: Release, stale: ReadonlySe
   if (!unpruned || (parent.status!.isPruning && kept.some(isChildId))) {
     return { ...describeWait(parent), state: "RollingOut" };
   }
-  // This repeats the wording of the warning about unpruned objects, because `convoy wait` prints equal warnings once.
+  // Use the same text as the warning about unpruned objects, so that `convoy wait` prints the message only once.
   const message = `${formatApplication(parent)}: ${unpruned}`;
   return kept.some(isChildId) ? { ...describeWait(parent), state: "Held", message } : undefined;
 }

@@ -18,8 +18,8 @@ import { findChangeAge, listAttemptsWith } from "./carrier.ts";
 
 export interface Presence {
   /**
-   * Whether the Render of the last rollout contains the commit. It is undefined if Convoy 0.5.0, which did not record
-   * that, ran the rollout.
+   * Whether the Render of the last rollout contains the commit. It is undefined for a rollout by Convoy 0.5.0, which
+   * did not record this.
    */
   hasCommit: boolean | undefined;
   /**

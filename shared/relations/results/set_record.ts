@@ -169,8 +169,8 @@ export function findMemberCarrier(scope: CommitScope, member: Release, set: Rele
     one && findNewestAge(scope.changes!.branch, one.first)
   );
   if (first !== undefined && first >= limit!) return own;
-  // The commit's files are checked too. The set's record of a cluster covers all its items, and the set may not have
-  // read this Release's files when the revision passed.
+  // Also check whether the commit changes this Release's files. The set's record of a cluster covers all items on that
+  // cluster, and the set may not have read this Release's files when the revision passed.
   const age = findChangeAge(scope, set);
   const isTouched = touchesFiles(scope, member, age);
   // If the commit changes these files after another commit did, and still has no revision of its own, it has restored

@@ -42,12 +42,12 @@ export function readSignals(release: Release, heartbeats: Staleness): Record<Pro
     if (current && statuses.includes(current.status)) return current;
     return hasNothingToCheck(state, type) ? Applied.current : undefined;
   };
-  // Observing does not clear a failure until the Release is healthy, because it repairs nothing that a failed rollout
-  // has broken.
+  // If the last rollout failed, changing to observe-only repairs nothing. The failure is therefore cleared only once
+  // the Release is healthy.
   const isLeftBroken = isFailedResult(release.status?.history?.at(-1)?.result) && !ifCurrent("Healthy", "True");
   const observation = Applied.current?.reason === "ObserveOnly" && !isLeftBroken ? Applied.current : undefined;
   const deployer = readDeployer(release);
-  // While a resumed switch is running, still no tool deploys the application, so the failure is not cleared yet.
+  // While a switch is running, no tool deploys the application yet, so the failure is not cleared.
   const isSwitching = deployer.type === "Neither" && deployer.isSwitching;
   return {
     Failed: {

@@ -41,8 +41,8 @@ export function isFleetObject(release: Release, { group = "", kind }: EntryKey):
 }
 
 /**
- * Returns the entries without the observe-only ReleaseSets and the applications that another tool deploys, because
- * removing those deletes nothing on a cluster. It reads their live specs from the hub.
+ * Filters out the entries of observe-only ReleaseSets and of applications that another tool deploys, because removing
+ * them deletes nothing on a cluster. It reads their live specs from the hub.
  */
 export async function omitObserving<T extends EntryKey>(
   { client }: Uses<"client">,

@@ -6,8 +6,8 @@ import { findCondition } from "../../kube/controller/mod.ts";
 import type { Uses } from "../context.ts";
 
 /**
- * Whether a Render or a preview will appear, without action from a user, that shows which objects the set's newest
- * revision has.
+ * Whether the objects of the set's newest revision will become known, through a Render or a preview, without action
+ * from a user.
  * @param member the set's Release, or undefined if the set has yet to create it
  */
 export function isAboutToShow(

@@ -172,7 +172,7 @@ async function findClaimUses(
   { group, kind, namespace, name, renderRef }: ManagedEntry,
   manifest: Unstructured | undefined,
 ): Promise<Pick<DeleteOptions, "uses" | "sharesDeleteData">> {
-  // An entry recovered from its owner label may have no Render.
+  // An entry may have no Render if it was added to the inventory because of the live object's owner label.
   const render = group === "" && kind === "Secret" && renderRef &&
     await tryGetRender(client, release.metadata, renderRef);
   if (!render) return {};

@@ -1,7 +1,7 @@
 /**
  * Decides the removal of a ReleaseSet from its parent. After a confirmation, the parent adds the set's Releases to its
- * inventory as stale entries and deletes the set. It then prunes them like removed children, so each waits for its
- * successors, and a set that returns in the meantime gets the remaining ones back.
+ * inventory as stale entries and deletes the set. It then prunes those Releases like removed children, so each waits
+ * for the Releases that take over its objects. If the set is added again meanwhile, it gets the remaining ones back.
  * @module
  */
 import {

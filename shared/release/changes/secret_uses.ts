@@ -29,8 +29,8 @@ export async function findSecretUses(
   // passwords.
   const isRenewed = record?.origin === "Renewed" &&
     !render?.clusterValues?.some(({ secret }) => secret.split("/")[1] === name);
-  // Count only the Release's own claims for a pull request's environment, or a shared database would keep a Secret for
-  // every pull request. The same goes for a certificate that would be renewed anyway.
+  // For a pull request's environment, count only the Release's own claims. Otherwise a shared database would keep the
+  // Secret of every pull request from being deleted. Do the same for a certificate that would be renewed anyway.
   if (getEnvironment(release) !== undefined || isRenewed) return own;
   // Search the earlier Renders too, because an earlier commit may have removed the workload that used the Secret.
   let found = describeClient(name, selectLocal(render?.objects));

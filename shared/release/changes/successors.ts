@@ -85,7 +85,7 @@ export async function findSuccessorWait(
     ...await listSetReceivers(ctx, parent),
     ...isFromCommit ? await listUnrendered(ctx, entries, removed) : [],
   ];
-  // If a Release that is not removed has an object in its active Render, it gets the object. Later claims do not count.
+  // An object goes to a remaining Release that has it in its active Render, so do not wait for other receivers of it.
   const owners = peers.list(release).filter((peer) => !removed.has(keyOf(peer.release)));
   const open = entries.filter((entry) => !owners.some(({ has }) => has(entryId(entry))));
   const waits = [...findClaims(receivers, open, "uninstall").values()].flatMap((claim) =>

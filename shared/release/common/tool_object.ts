@@ -32,7 +32,7 @@ export function toToolReader(release: Release, cluster: ConvertSettings["cluster
   return { ...release, spec: { ...spec, cluster } };
 }
 
-/** Returns the connections that reach the reader's Cluster, which can be in another shard. */
+/** Returns connections that can reach the Cluster of `reader`, even if that Cluster belongs to another shard. */
 export async function reachToolCluster(
   ctx: ClusterReach & Pick<Context, "shard" | "signal">,
   reader: Release,

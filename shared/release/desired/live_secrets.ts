@@ -46,8 +46,8 @@ export async function withClusterValues<T extends RenderContent>(
 
 /**
  * Returns a function that reads the live values of a Secret. If the cluster has lost a key, its value comes from the
- * last Render that has the key. The result omits a value that the newest Render has written from its own inputs,
- * because that value was not rotated.
+ * last Render that has the key. The result omits a value that still equals what the newest Render wrote from its own
+ * inputs, because nothing on the cluster has rotated that value.
  * @param target the cluster to read. Without it, all values come from Renders
  * @throws RenderError, from the reader, if a Secret cannot be read
  */

@@ -18,9 +18,10 @@ export interface ApplyPlan {
   scope: "All" | "Remaining" | "Drifted";
   /**
    * - `Start`: a new rollout, with all hooks.
-   * - `Resume`: the same Render after a suspension, retirement, observation or reverted removal. Waves start again, after lower cluster waves.
+   * - `Resume`: the same Render is deployed again after the Release was suspended, retired, observing, or removed and
+   *   then restored. It waits for lower cluster waves, and its own waves start again.
    * - `Retry`: waves start again, and failed hooks run again.
-   * - `Reevaluate`: mutations changed what a successful rollout runs. Finished waves stay finished.
+   * - `Reevaluate`: mutations have changed the objects of a successful rollout. Finished waves stay finished.
    */
   rollout?: "Start" | "Resume" | "Retry" | "Reevaluate";
   /**

@@ -18,7 +18,10 @@ import { foldVersionLabels } from "./version_labels.ts";
 /** The fields of a Release or ReleaseSet that only determine its objects. */
 const RENDER_INPUT = /^\/spec\/(template\/spec\/)?(render\/|source\/\w+\/(version|tag|digest)$)/;
 
-/** The fields of an Application, a HelmRelease or a Kustomization that only determine its objects. */
+/**
+ * Matches the fields of an Application, a HelmRelease or a Kustomization whose only effect is on the objects that it
+ * renders, such as `spec.values`.
+ */
 const TOOL_INPUT =
   /^\/spec\/(sources?|values|valuesFrom|chart|chartRef|postRenderers|path|patches|images|components|postBuild)\b/;
 

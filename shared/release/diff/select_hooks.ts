@@ -79,9 +79,11 @@ export function selectSkippedHooks(
 }
 
 /**
- * Returns the hooks that run in these phases of an install, upgrade or rollback. `restores` omits the hooks that
- * would hold the workloads, except for a rollback's `pre-rollback` hooks. `restoredAction` adds a chart's configuration.
- * `provenPhases` have no hooks. `argoHooks` adds a chart's install hooks to an upgrade, and the reverse.
+ * Returns the hooks that run in these phases of an install, upgrade or rollback. Fields of `rollout` adjust the list:
+ * - `restores` omits the hooks that must complete before workloads, except for a rollback's `pre-rollback` hooks.
+ * - `restoredAction` adds a chart's configuration hooks, such as ConfigMaps, that upgrades change.
+ * - `provenPhases` omits the hooks of the listed phases.
+ * - `argoHooks` adds a chart's install hooks to an upgrade, and its upgrade hooks to an install.
  */
 export function selectHooks(
   objects: readonly Unstructured[],

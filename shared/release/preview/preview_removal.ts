@@ -164,8 +164,8 @@ export function toObjectPreviews(
           note: `will not be deleted: ${reason}`,
         };
       }
-      // This Release belongs to a removed ReleaseSet. The parent has no manifest for it, and owns it only once the
-      // removal is confirmed.
+      // The entry is a Release of a ReleaseSet that was removed from the Render. The parent has no manifest for that
+      // Release, and owns it only once the removal is confirmed.
       if (entry.removedSet) {
         const effect = entry.keepsObjects ? "its objects stay" : "uninstalled";
         const note = `is deleted with ReleaseSet ${entry.removedSet}, and ${effect}`;

@@ -30,8 +30,8 @@ export interface ConvertTools {
    */
   isStopped?: ((key: string) => Promise<boolean>) | undefined;
   /**
-   * The result to use instead of checking the conversion against the entry point's real values. A commit that is not
-   * merged must not see those values.
+   * The result to use instead of checking the conversion against the entry point's real values. The conversion of an
+   * unmerged commit must not have access to those values.
    */
   check?: EntryCheck | undefined;
   /** The result of converting these files, if the caller already has it. */

@@ -393,7 +393,8 @@ function createCanceledError(): NotReadyError {
 
 /** Whether the cached outcome is the active Render, which stays valid even if the objects that it looked up change. */
 function isActive(outcome: CachedRender["outcome"], { status }: Release, state: InstallState): boolean {
-  // While the Release observes, another tool can deploy another revision and other generated values.
+  // Never trust the cache while the Release observes, because another tool can deploy a new revision and new generated
+  // values.
   if (status?.observedSince) return false;
   if (outcome instanceof Blocked || (state !== "Installed" && state !== "Installing")) return false;
   return outcome.renderRef === activeRender(status)?.renderRef;

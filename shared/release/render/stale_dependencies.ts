@@ -25,8 +25,8 @@ export function checkStaleDependencies(job: RenderJob, release: Release, source:
 }
 
 /**
- * Whether this is a new Release of a ReleaseSet, which may deploy what the set's other clusters already run. The
- * environment of a pull request does not count, because it has other files.
+ * Whether this is a new Release of a ReleaseSet, which may deploy a mismatch that the set's other clusters already run.
+ * A Release for a pull request's environment does not count, because it renders different files.
  */
 function isJoining(release: Release): boolean {
   return RELEASE_SET in (release.metadata.labels ?? {}) && !release.status?.source && !getEnvironment(release);

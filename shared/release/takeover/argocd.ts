@@ -20,8 +20,8 @@ export function findInstanceName({ metadata }: Unstructured): string | undefined
 }
 
 /**
- * Returns the Application with this instance name on the target cluster, if there is exactly one. The search is not
- * confined to the Release's access, but the Release's author learns only whether hooks run.
+ * Returns the Application with this instance name on the target cluster, if there is exactly one. The search ignores
+ * the limits on what the Release may access. That is safe, because the Release's author learns only whether hooks run.
  */
 export async function findApplication(
   { target, signal }: TakeoverContext,
@@ -60,8 +60,8 @@ export function readArgoDeployment(ctx: TakeoverContext, application: Unstructur
     };
   }
   const results = getItems(state, "syncResult", "resources");
-  // A parent's sync can overwrite the status of a finished sync with an old copy. In that case, check each hook's own
-  // result.
+  // The sync of a parent Application can overwrite the status of a finished sync with an old copy. In that case, check
+  // each hook's own result.
   const isStale = state.phase === "Running" && state.finishedAt !== undefined;
   const hasFailed = [state.phase, ...isStale ? results.map(({ hookPhase }) => hookPhase) : []]
     .some((phase) => phase === "Failed" || phase === "Error");

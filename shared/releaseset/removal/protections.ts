@@ -32,8 +32,8 @@ export function findMissedProtection(
 }
 
 /**
- * Whether the set has a setting, such as `deletionPolicy: Orphan`, that has not reached the Release yet and that would
- * keep objects which deleting the Release now would delete.
+ * Whether the set has a setting that would keep some of the Release's objects on deletion, but that has not reached the
+ * Release yet. An example is `deletionPolicy: Orphan`.
  * @param built the Release's spec in the set's newest revision, which includes the overrides from ConfigMaps
  */
 export function wouldKeepObjects(

@@ -53,8 +53,8 @@ export function recordStepDigests(context: StepContext): void {
     const releases = [...own, ...listGuarded(context, later)].flatMap(({ cluster, members }) =>
       members.map(({ item, digest = entry.revision }) => `${cluster} ${item} ${digest}`)
     );
-    // Without Releases, nothing shows that two revisions are equal, so the revision ID is digested instead. Otherwise,
-    // a cluster that joins later could get a revision that nobody has reviewed.
+    // If there are no Releases to compare, hash the revision ID. Otherwise all revisions would have the same digest,
+    // and a cluster that joins later could get a revision that nobody has reviewed.
     const content = releases.sort().join() || entry.revision;
     entry.stepDigests = { ...entry.stepDigests, [status.step]: sha256(content).slice(0, 12) };
   }

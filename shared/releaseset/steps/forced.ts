@@ -142,8 +142,8 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   const active = own.filter((state) => participates(context, state));
   const outdated = active.filter(({ current }) => !current);
   const failure = describeFailedDeployment(own);
-  // A held or unreachable cluster may still run what the user wants to undo, so the result must not hide it.
-  // A Release that is paused after the deployment has finished keeps the revision.
+  // Count a held or unreachable cluster as missing the revision, because it may still run what the user wants to undo.
+  // The exception is a Release that was paused after the deployment finished, which still has the revision.
   const mayLackIt = ({ excluded, current, isOnlyPaused, isRejected }: ReleaseEvidence): boolean =>
     excluded === "Held" && !(record.entry?.result === "Deployed" && current && isOnlyPaused && !isRejected);
   const missing = own.filter((state) =>

@@ -7,8 +7,8 @@ import type { SetHistoryEntry } from "../../api/mod.ts";
 import { hasClusterRolledOut, participates, type StepResult } from "./context.ts";
 
 /**
- * How long a step may roll out before it counts as `Overdue`. Only time distinguishes a hook or a custom object that
- * hangs from one that is still working, and a wait may end long before the rollout's timeout.
+ * How long a step may roll out before it counts as `Overdue`. Only elapsed time shows that a hook or a custom resource
+ * hangs. The rollout's timeout is no substitute, because a user may stop waiting long before it expires.
  */
 const OVERDUE_MS = 120_000;
 

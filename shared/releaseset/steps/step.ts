@@ -142,7 +142,7 @@ function planPin(context: StepContext, pin: StepPin): StepResult {
     const stored = records.get(cluster);
     const { passed } = stored;
     records.revokeAfter(cluster, locatePin(pin, passed, record.revision!.sequence));
-    // A rollback past several versions keeps each of them away, as a repeated one does.
+    // If a rollback skips several revisions, record each of them as rolled back, as one rollback after another would.
     const skipped = passed.slice(stored.unproven ? 0 : 1, passed.length - stored.passed.length);
     if (pin.rollbackTo !== undefined) addRolledBack(stored, skipped.map(({ revision }) => revision));
   }

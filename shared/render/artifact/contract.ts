@@ -44,8 +44,8 @@ export type FileFilter = (path: string, digest: string | undefined) => boolean;
 /** Looks up the files of an artifact. A trailing slash or `.` in the path of a directory is ignored. */
 export interface ArtifactIndex {
   /**
-   * Identifies the whole set of files, so that a digest can hash this string instead of listing them all. That gives a
-   * different digest, so it is set only where digests are never stored.
+   * Identifies the whole set of files, so that a digest can hash this string instead of listing them all. The two
+   * methods give different digests, so this field is set only where digests are never stored.
    */
   readonly identity?: string;
   file(path: string): ArtifactFile | undefined;

@@ -128,8 +128,8 @@ export class DiskArtifactStore extends TreeStore implements ArtifactStore {
 
   protected override readContent(hash: string, ref?: ArtifactRef, size?: number): Promise<Uint8Array> {
     return this.#readBlob(hash, size).catch(async (error) => {
-      // Download the artifact again now. Callers keep their file lists, so their retry may not call `files`, which
-      // would otherwise repair it.
+      // Repair the artifact by downloading it again now. A call of `files` would repair it too, but callers cache their
+      // file lists and may retry without that call.
       if (error instanceof ArtifactError && ref?.url) await this.#downloadTree(ref).catch(() => {});
       throw error;
     });
@@ -227,8 +227,8 @@ export class DiskArtifactStore extends TreeStore implements ArtifactStore {
     if (cached) return cached;
     const removals = this.#removals;
     const tree = await this.#readTree(digest);
-    // Verify the blobs when a tree is first loaded. Source controllers check for their artifacts at startup, so they
-    // refetch a damaged one at once. Damage that only a later read found would be repaired much later.
+    // Verify the blobs when a tree is first loaded. Source controllers load their artifacts at startup, so they refetch
+    // a damaged one at once. If the damage were found only when a file is read, the repair would come much later.
     const isDamaged = tree && !this.#known.has(digest) && !await this.#blobs.verify(tree.entries);
     if (isDamaged && !this.#known.has(digest)) await this.#removeTree(digest);
     // The file may have been removed after it was opened.

@@ -31,8 +31,9 @@ export function hasOtherValues(record: JsonObject | undefined, { job, settings }
 
 /**
  * Selects `.Release.Revision` for a Release that observes or takes over a Helm release: either Helm's current revision
- * or `upgrade`. A takeover keeps Helm's revision only if that changes no object. An observing Release keeps it unless
- * an object whose name contains the revision has changed, because Helm will never update that object.
+ * number or `upgrade`. A takeover keeps Helm's number only if the resulting objects equal those in Helm's record. An
+ * observing Release keeps it unless an object with the number in its name has changed, because Helm will never update
+ * that object.
  */
 export async function selectRevision(
   renderer: JobRenderer,

@@ -118,8 +118,8 @@ export class JobRenderer {
     const operation = `read the generated values of ${object.kind} "${object.metadata.name}"`;
     const { reader } = this.context;
     const result = await reader.readLive(object);
-    // The Release's account may get its permissions only during the install. So if the read is forbidden, check whether
-    // the object is simply missing.
+    // The install itself may grant the Release's account its permissions. So if the read is forbidden, use the
+    // Cluster's credentials to check whether the object is simply missing.
     const isMissing = result.state === "Failed" && result.isForbidden &&
       (await reader.readLive(object, { isProbe: true })).state === "NotFound";
     return isMissing ? undefined : requireRead(result, operation);
@@ -226,7 +226,7 @@ export class JobRenderer {
     const isHidden = !hasPlaceholders && (rendersSecrets(release) || rendered.looksUpSecrets);
     const getKey = getDigestKey && (async () => `${await getDigestKey()} ${keyOf(release)} ${isHidden}`);
     const isWithheld = hasPlaceholders && (this.active?.secretInputs || this.active?.lookedUpSecrets);
-    // Do not log these reads, because a change of these objects must not trigger a new render.
+    // Keep these reads out of the reader's `log`, because a change of these objects must not trigger a new render.
     const unlogged = reader.fork();
     const readLive: EarlierObject = async (object) => {
       const result = await unlogged.readLive(object);

@@ -60,7 +60,10 @@ interface RenderedObjects {
   isDeterministic: boolean;
   /** The engine's output for each chart. */
   outputs: HelmOutput[];
-  /** Whether the Release was converted from Argo CD or Flux, and has folded scalars (`>`) that this tool changes. */
+  /**
+   * Whether the Release was converted from Argo CD or Flux, and has folded scalars (`>`) that its original tool
+   * changes.
+   */
   hasReprinted?: boolean | undefined;
 }
 

@@ -156,7 +156,7 @@ async function readInherited(
 ): Promise<Unstructured[]> {
   const secrets = await mapLimit(manifests.filter(isLookedUp), (secret) => tryReadLive(reader, secret));
   if (!secrets.some((live) => live && (isByHelm || wasApplied(live)))) return [];
-  // Do not log these reads, because a change of a workload's status must not trigger a new render.
+  // Keep these reads out of the reader's `log`, because a change of a workload's status must not trigger a new render.
   const unlogged = reader.fork();
   const found = await mapLimit(manifests, async (manifest) => {
     const live = await tryReadLive(unlogged, manifest);

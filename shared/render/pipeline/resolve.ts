@@ -157,7 +157,7 @@ class Resolver {
     return (job.type === "Helm" || hasHelmHooks(objects)) && haveOtherNamespaces(deployed, objects);
   }
 
-  /** Whether an earlier Release applied one of the Secrets. */
+  /** Whether an earlier Release applied one of the Secrets that the chart renders. */
   async #inheritsSecrets(revision: number): Promise<boolean> {
     for (const secret of (await this.#renderer.render(revision)).objects.filter(isSecret)) {
       const live = await this.#renderer.readLive(secret);
@@ -333,8 +333,9 @@ class Resolver {
   }
 
   /**
-   * Finds the Render that a pin replaced or that `status.next` previews, so that its generated values are the ones deployed.
-   * A Render that depends on the cluster may be stale and is only used if it is identical, or keeps the same values.
+   * Finds a stored Render to reuse: the one that a pin replaced, or the one that `status.next` previews. Reusing it
+   * deploys its generated values instead of new ones. A Render that depends on the cluster may be stale, so it is
+   * reused only if it has the same objects as `rendered`, or the same preserved Secret values.
    */
   async #findStored(
     rendered: RenderedRelease,
@@ -383,8 +384,8 @@ class Resolver {
    */
   #withLastValues(find: EarlierObject, keeps: KeptValues, rows = this.#status.renders ?? []): GeneratedSource {
     const sources = { ...this.context, rows };
-    // Restore replaced values only if this render keeps the usual set of values. A Render does not record whether a
-    // value was supplied or renewed, so a render that keeps more could undo a renewal.
+    // Restore replaced values only if this render keeps the values that any upgrade keeps. A Render does not record
+    // whether a user replaced a value or an upgrade renewed it, so a render that keeps more could undo a renewal.
     const keepsAsUsual = keeps === "Secrets" || this.job.settings.helm?.keepGenerated;
     const earlier: EarlierObject = async (object) => {
       const found = await find(object);

@@ -26,7 +26,7 @@ const FAST_POLL_MS = 100;
 const FAST_POLLS = 30;
 /** After a failover, the previous holder's results count for this long after its last heartbeat. */
 const FAILOVER_MS = 50_000;
-/** After this long without a heartbeat, the Leases of shards are read too. */
+/** After this long without a heartbeat from an unsharded observer, the monitor also reads the Leases of shards. */
 const FALLBACK_MS = STALE_MS / 3;
 /** A confirmation that was not collected within this time must be requested again. */
 const CONFIRMATION_TTL_MS = 60_000;

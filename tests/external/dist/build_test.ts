@@ -98,7 +98,7 @@ Deno.test("a binary embeds the split bundle and its flags, and nothing from the 
       Object.fromEntries(Object.entries(permissions as object).filter(([, value]) => Array.isArray(value))),
       Object.fromEntries(kinds.map((kind) => [`allow_${kind}`, []])),
     );
-    // The first three are Deno's defaults.
+    // Skip the first three flags, which are Deno's defaults.
     assert.equal(`--v8-flags=${(v8_flags as string[]).slice(3).join()}`, V8_FLAGS);
     assert.equal(others.code_cache_key, null);
     // No certificate, variable, argument, import map or unstable feature is stored.

@@ -76,7 +76,8 @@ const WORKLOADS: Record<string, Failure> = {
 const HOOKS: Record<string, Failure> = {
   "failed-hook": { kind: "Job", container: exit(5), expected: /container app failed with exit code 5/ },
   "pod-hook": { kind: "Pod", container: exit(6), pod: { restartPolicy: "Never" }, expected: /exit code 6/ },
-  // The Job controller deletes this Pod when it gives up. The first restart is immediate, so a lower limit would race with the search.
+  // The Job controller deletes this Pod when it reaches `backoffLimit`. The first restart is immediate, so with a lower
+  // limit the Pod could be gone before Convoy reads why it failed.
   "restarting-hook": {
     kind: "Job",
     container: exit(7),

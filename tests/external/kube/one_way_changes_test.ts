@@ -1,4 +1,4 @@
-/** Rolls back across changes that only a real control plane refuses to take back. */
+/** Tests rollbacks across changes that a real control plane refuses to undo, and a simulated one does not. */
 import assert from "node:assert/strict";
 import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
 import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -39,7 +39,7 @@ const STORAGE = [
   })),
 ];
 
-/** The last version is the storage version. */
+/** Returns a CRD with these versions. The last one is the storage version. */
 function definition(versions: string[]): object {
   const spec = { type: "object", properties: { size: { type: "integer" } } };
   const schema = { openAPIV3Schema: { type: "object", properties: { spec } } };

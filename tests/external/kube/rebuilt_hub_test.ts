@@ -1,4 +1,4 @@
-/** A new hub compares Git with objects that a real API server has defaulted. */
+/** Tests how a rebuilt hub compares Git with live objects to which a real API server has added defaults. */
 import assert from "node:assert/strict";
 import { NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";

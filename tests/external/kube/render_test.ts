@@ -138,7 +138,7 @@ Deno.test(
     const files = {
       "Chart.yaml": "apiVersion: v2\nname: probe\nversion: 1.2.3\nappVersion: '4'\n",
       "values.yaml": VALUES.chart,
-      // conda-forge's Helm is older than the engine's.
+      // Test the version-dependent lines only with the newest programs. conda-forge's Helm is older than the engine's.
       "templates/a.yaml": VALUES.template + (kubernetesVersion() === "newest" ? VALUES.versioned : ""),
     };
     await mkdir(join(folder, "probe/templates"), { recursive: true });

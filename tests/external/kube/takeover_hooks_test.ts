@@ -1,4 +1,4 @@
-/** The hooks of a takeover from the real Helm, and from Jobs that a real API server has defaulted. */
+/** Tests which hooks run in a takeover from the real Helm, and from Jobs with a real API server's defaults. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";

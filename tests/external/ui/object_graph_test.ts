@@ -62,7 +62,7 @@ Deno.test("the graph shows what goes wrong, and leads to its log and its diff", 
   });
 
   await step("a crashing Pod and a manual edit come first, without a reload", async () => {
-    // An earlier crash would fail the rollout, whose retry would revert the edit.
+    // Wait for the Pods to be stable. An earlier crash would fail the rollout, and its retry would revert the edit.
     await eventually(
       async () => (await system.inventory("shop")).inventory?.every(({ pods }) => !pods || pods.phase === "Stable"),
       { timeout: 120_000, every: 500, on: "the Pods have stayed up" },

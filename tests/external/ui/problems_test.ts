@@ -92,7 +92,7 @@ interface Case {
   expected: [name: string, count: number, text: string][];
   /** The link to follow, and the Releases that the page then lists. */
   link?: [label: string, releases: string[]];
-  /** Whether the heartbeats expire first. That concerns all later cases too. */
+  /** Whether the heartbeats expire before this case. They stay expired for all later cases. */
   isStopped?: true;
 }
 

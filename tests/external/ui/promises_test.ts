@@ -68,7 +68,7 @@ Deno.test("a dialog neither blocks a rollback, nor pretends to cancel it, nor op
   });
   await page.goto(link);
   await page.waitForURL((url) => !url.searchParams.has("action"));
-  // This needs a later response than the review of the permission.
+  // Loading the events takes another request, so the permission check has been answered by then.
   await page.getByRole("navigation", { name: "Sections" }).getByRole("link", { name: "Events" }).click();
   await page.getByRole("region", { name: "Events" }).waitFor();
   assert.equal(await dialog.count(), 0);

@@ -311,7 +311,7 @@ Deno.test("a public client over HTTP/1.1, with the habits of other issuers", (t)
         for (const tab of context.pages()) await tab.getByRole("link", { name: "web-west:" }).waitFor();
         assert.equal(Math.max(...watchSeconds), 2);
 
-        // The other inputs of the list of problems are polled.
+        // The list of problems polls its other inputs, such as Clusters, instead of watching them.
         const admin = await as("admin", "system:masters");
         const metadata = { namespace: "default", name: "east" };
         const spec = { kubeconfigSecretRef: { name: "east" } };

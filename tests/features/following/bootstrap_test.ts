@@ -261,7 +261,7 @@ Deno.test("--plugin renders a plugin's folder with its tool, and a later run kee
   await convoy(system, line);
   assert.deepEqual([await readError("web"), await readError("api")], ["", ""]);
   assert.match(await readError("other"), /runs no render plugins/);
-  // The comparison with the cluster shows whether the statement is true.
+  // The diff against the cluster shows whether each plugin really renders like the tool named in `--plugin`.
   await convoy(system, "diff web", 0);
   assert.match(await convoy(system, "diff api", 1), /from the plugin/);
 });

@@ -25,7 +25,7 @@ const FILES = { ...app("cart", "1"), ...app("pay", "1") };
 const WITH_SETTINGS = { ...FILES, "root/settings.yaml": versioned("settings", "1") };
 const CART = { namespace: "argocd", name: "cart" };
 
-/** Makes the first edit of a switch, as a command that is killed afterwards. */
+/** Makes only the first edit of a switch, as if `convoy switch` had been killed right after it. */
 async function halfStop(argo: SimulatedParents, seconds?: number): Promise<void> {
   const until = seconds && rfc3339(argo.fleet.platform.clock.now() + seconds * 1000);
   const record = { releases: ["default/cart.c1"], restore: { automated: {}, finalizers: [] }, until };
@@ -257,7 +257,7 @@ testParents("the tool's Cluster can be in another shard than the application's",
       buckets.has(clusterBucket(`default/${name}`)) !== buckets.has(clusterBucket("default/c1"))
     )
   )!;
-  // The imitation deploys only to c1, so the other Cluster leads there too.
+  // The simulated Argo CD deploys only to c1, so the second Cluster uses c1's kubeconfig.
   await fleet.apply(CLUSTERS, name, { spec: { kubeconfigSecretRef: { name: "c1" } } });
   const spec = { destination: { name, namespace: "default" } };
   await argo.push(app("cart", "2", spec));

@@ -1,4 +1,4 @@
-/** A setting of the other tool is converted, or named for the applications that have it. */
+/** Each setting of Argo CD or Flux is either converted, or reported as a difference of the applications that use it. */
 import assert from "node:assert/strict";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { argocd } from "../../../cli/follow/argocd.ts";
@@ -139,7 +139,7 @@ testFollowing("only a Kustomization without a time limit may exceed the timeout"
     ]));
   await root.push({ ...define({ unlimited: { timeout: "5m" } }), ...deploy("app:1") });
   await root.recordSwitched(...names.map((name) => `Kustomization flux-system/${name}`));
-  // The Release gains the record, as it does in an upgrade.
+  // The existing Release gains `convertedFrom.noTimeout`, as it does when Convoy is upgraded.
   await root.push(define({}));
   const { spec, status } = await root.get("unlimited.c1");
   assert.deepEqual([spec.convertedFrom!.noTimeout, status!.history!.length], [true, 1]);

@@ -1,4 +1,4 @@
-/** After a switch, a commit that changes an ignored field applies it, and no other does. */
+/** After a switch, Convoy writes an ignored field only when a commit changes that field. */
 import assert from "node:assert/strict";
 import { formatPlanText } from "../../../shared/api/plan/mod.ts";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";

@@ -1,4 +1,7 @@
-/** What a client-side apply has deployed matches, also with Argo CD's own label, and a switch changes none of it. */
+/**
+ * Objects that Argo CD deployed with client-side apply match their Render, even with Argo CD's own label. A switch
+ * changes none of them.
+ */
 import assert from "node:assert/strict";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
@@ -9,7 +12,7 @@ import { application, documents, REPO_URL } from "../../support/import/argocd.ts
 import { kustomization } from "../../support/import/flux_repository.ts";
 
 const ARGO = "argocd-controller";
-/** The field belongs to the Pod. */
+/** `fsGroup` is a field of the Pod's security context, so it is unknown in a container's. */
 const UNKNOWN = { securityContext: { fsGroup: 1 } };
 const DROPPED = { securityContext: {} };
 

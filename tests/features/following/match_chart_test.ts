@@ -1,4 +1,7 @@
-/** What Helm has deployed matches, with its revision and its generated values, and a switch changes none of it. */
+/**
+ * Objects that Helm deployed match their Render, including the revision number and generated values. A switch changes
+ * none of them.
+ */
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { NAMESPACES, SECRETS, SWITCH_RECORD } from "../../../shared/api/mod.ts";
@@ -311,7 +314,7 @@ testChart("an install's checksum and a final line break are kept as Helm wrote t
   assert.match(plan, /generates again any random value that the chart does not look up\./);
   assert.match(plan, /can restart Pods that still have the install's checksum of Secret default\/cart\./);
 
-  // The line break of another text is a real difference.
+  // In any other text, a missing final line break is real drift.
   await tool.root.recordSwitched();
   await helm.upgrade("2", (manifest) => manifest.replaceAll(": |", ": |-"));
   await tool.fleet.run(10);

@@ -1,4 +1,7 @@
-/** The conversion of settings that decide whether an application matches, and what a switched application keeps of them. */
+/**
+ * Tests the conversion of settings that decide whether an application matches its cluster, and which of them it keeps
+ * after a switch.
+ */
 import assert from "node:assert/strict";
 import type { ConvertSettings, ReleaseSpec } from "../../../shared/api/mod.ts";
 import { systemClock } from "../../../shared/base/runtime/mod.ts";
@@ -22,7 +25,7 @@ const FORCE = { "kustomize.toolkit.fluxcd.io/force": "enabled" };
 const WITH_KEY = kustomizeController("v1.9.0", "--sops-age-secret=sops-age");
 const SOPS = { decryption: { provider: "sops" } };
 
-/** Converts the Kustomization `web`, whose Release has deployed with `render` in the root's last Render. */
+/** Converts the Kustomization `web`. In the root's previous Render, its Release had `render` as `spec.render`. */
 async function convertAfter(render: object, spec: object, isSwitched = true): Promise<ReleaseSpec> {
   const { tool, url } = FLUX_REPOSITORY;
   const objects = [...FLUX_REPOSITORY.objects, WITH_KEY];

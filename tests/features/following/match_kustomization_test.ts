@@ -1,4 +1,4 @@
-/** What kustomize-controller has deployed matches, and a switch changes none of it. */
+/** Objects that kustomize-controller deployed match their Render, and a switch changes none of them. */
 import assert from "node:assert/strict";
 import { listNeededSecrets } from "../../../cli/follow/secrets.ts";
 import { NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";

@@ -1,4 +1,7 @@
-/** Without dry runs, the comparison is an estimate. It knows the schemas of custom kinds, and ends with write access. */
+/**
+ * Without permission for dry runs, Convoy estimates drift, using the schemas of custom kinds. Dry runs replace the
+ * estimate once Convoy has write access.
+ */
 import assert from "node:assert/strict";
 import { CLUSTERS, GIT_REPOSITORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { READ_ONLY } from "../../../shared/api/state/mod.ts";

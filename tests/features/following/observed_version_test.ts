@@ -1,4 +1,7 @@
-/** What runs in an application that another tool deploys, and what a root keeps of one that it cannot convert. */
+/**
+ * Tests which version Convoy reports for an application that another tool deploys, and what a root keeps of an
+ * application that it cannot convert.
+ */
 import assert from "node:assert/strict";
 import { API_VERSION, CONFIG_MAPS, NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";
 import { APPLICATIONS, installApplications } from "../../support/following/applications.ts";
@@ -102,7 +105,7 @@ testDeployed(
     await until(tool, "status default/pay", /^Images: .* -> example.com\/web:\[redacted\] /m);
     await sync("earlier-secret");
     await until(tool, "status default/pay", /^Images: +example.com\/web:\[redacted\]/m);
-    // The tag that runs stays secret when Git takes the next one from elsewhere.
+    // The running tag came from a Secret. It stays redacted even when the next tag does not.
     await tool.root.push({
       "pay/release.yaml": fluxChart("pay", "3", { valuesFrom: [{ kind: "Secret", name: "values" }] }),
     });

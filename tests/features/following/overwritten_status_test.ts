@@ -63,7 +63,10 @@ testParents("the way back does not rely on a comparison from before the switch",
   assert.equal((await argo.listWriters())["cart"], "Convoy");
 });
 
-/** Starts a sync of the parent that has copied the stop. It writes that some seconds after the stop has ended. */
+/**
+ * Starts a sync of the parent that holds a copy of the stopped Application. The sync writes that copy back a few
+ * seconds after automated sync is turned on again.
+ */
 async function copyStop(argo: SimulatedParents): Promise<void> {
   const { destination } = (await readCart(argo)).spec;
   await argo.patchApplication("root", { operation: { sync: {} }, status: { operationState: RUNNING } });
@@ -123,7 +126,7 @@ testParents("a parent whose sync never ends does not hold the way back", app("ca
   await argo.run("switch cart.c1 --back --yes");
   assert.deepEqual((await readCart(argo)).spec, spec);
 
-  // Even if it writes the stop after all, the command that the status names ends that.
+  // If the parent's sync stops the Application again after all, `convoy status` names a command that resumes it.
   await argo.patchApplication("root", { operation: null });
   await argo.patchApplication("cart", { spec: { destination } });
   await argo.settle();

@@ -104,7 +104,7 @@ testChanges("Convoy deletes exactly the switched applications that the plan list
     ...parent("starting"),
     ...parent("stopping", FINALIZED, MANUAL),
   };
-  // The settings before the commit count, and a parent that does not prune protects its children.
+  // The settings from before the commit decide what is deleted. A parent that does not prune keeps its children.
   const deleted = ["removed", "set-removed", "stays-gone", "stops-pruning"];
   const plan = await fleet.plan(change);
   assert.deepEqual(listDeleted(plan), deleted);

@@ -83,7 +83,7 @@ testFollowing(
     assert.match(timeout, /^1 application changes[^]*^\+ +timeout: 7m/m);
     assert.doesNotMatch(timeout, /without a diff/);
 
-    // The Kustomization `pay` waits for all that `cart` applies.
+    // The Kustomization `pay` waits for everything that `cart` applies, but the plan must not list it as changed.
     const added = await plan({ "cart/db.yaml": fluxChart("db", "1") });
     assert.match(
       added,

@@ -1,4 +1,7 @@
-/** What only the cluster has reaches a Deployment's environment, but not the plan that changes its image. */
+/**
+ * Values that exist only on the cluster reach a Deployment's environment, but never appear in a plan that changes its
+ * image.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { Checkout } from "../../../cli/plan/checkout.ts";
@@ -38,7 +41,7 @@ const ENTRY_VALUES = { namespace: NS, name: "prod-entry-values" };
 const MOVED = "convoy.kumodo.io/entry-values-moved";
 const FLUX = { namespace: "flux-system", name: "flux-system" };
 
-/** The last variables are the context of the image in a diff. */
+/** In a diff of the image, the last variables of `env` appear as context lines. */
 function deploymentSpec(env: Record<string, string>, tag = "one"): JsonObject {
   const variables = Object.entries(env).map(([name, value]) => ({ name, value }));
   const labels = { app: "web" };
@@ -50,7 +53,10 @@ function manifest(env: Record<string, string>, tag?: string, metadata: object = 
   return JSON.stringify({ apiVersion: "apps/v1", kind: "Deployment", metadata, spec: deploymentSpec(env, tag) });
 }
 
-/** An app of apps that passes `value` on to the chart of its child, where it becomes `deployed`. Returns its template. */
+/**
+ * Deploys an app of apps that passes `value` on to its child's chart, where it renders as `deployed`. Returns the
+ * parent's template.
+ */
 async function deployArgoCd(
   t: Tool,
   helm: object,
@@ -102,7 +108,10 @@ async function deployFlux(
   await create(t.client, DEPLOYMENTS, WEB, { spec: deploymentSpec(env) });
 }
 
-/** Gives the root the spec that version 0.5.0 wrote, which has the values themselves. The annotation postpones their move. */
+/**
+ * Gives the root the spec that version 0.5.0 wrote, with the private values inline. The annotation postpones their move
+ * to a Secret.
+ */
 async function restoreInlineValues(t: Tool, child: string): Promise<void> {
   const { client } = t.system;
   const { data } = await client.get<Secret>(SECRETS, ENTRY_VALUES);
@@ -292,7 +301,10 @@ async function merge(t: Tool, files: Record<string, string>, code = 0): Promise<
   return Object.fromEntries(errors.filter(([, error]) => error));
 }
 
-/** The template of a parent with one Application for each entry, which passes on the value if the condition holds. */
+/**
+ * Returns a parent's template with one Application for each entry. Each Application gets the entry's value, and is
+ * rendered only if the entry's condition holds.
+ */
 function applications(t: Tool, entries: Record<string, [value: string, condition?: string]>): Record<string, string> {
   const documents = Object.entries(entries).map(([name, [value, condition = "true"]]) =>
     `{{ if ${condition} }}
@@ -369,7 +381,7 @@ Deno.test("a commit that compares a hidden value with its text deploys as under 
   });
   const plan = await t.plan(files, "markdown", 2);
   assert.match(plan, /may compute with a value of the entry point/);
-  // The right guess has the plan of a wrong one.
+  // The plan must not reveal that a condition has guessed the hidden value, so it lists `debug` either way.
   assert.match(plan, /debug on prod/);
 
   assert.deepEqual(await merge(t, files), {});
@@ -501,7 +513,7 @@ Deno.test("the variables of a ConfigMap that Git lacks are hidden, except in nam
   assert.match(plan, /team-blue[^]*value: canary blue 3 placeholder\w+\n- +image: web:one\n\+ +image: web:two/);
   assert.doesNotMatch(plan, /not checked/i);
 
-  // A report does not depend on the data, even if the change pretends that Git has the ConfigMap.
+  // The plan's report does not depend on the cluster's private data, even if the change adds the ConfigMap to Git.
   const pieces = web("two", { annotations: { a: "${DB:32:1} ${DB:33:1} ${DB:34:1}", b: "x${#DB}" } });
   const inBoth = {
     "prod/other.yaml": JSON.stringify({
@@ -520,7 +532,7 @@ Deno.test("the variables of a ConfigMap that Git lacks are hidden, except in nam
     assert.match(await t.plan(change, "markdown", 2), /\+ +b: x(24|4)\n/);
   }
 
-  // The role view reads the status.
+  // Users with the `view` role can read the status, so it must not contain a private value.
   await t.system.repository.commit(web("${TAG}"));
   await t.convoy("sync prod");
   const release = await t.system.until(

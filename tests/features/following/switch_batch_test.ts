@@ -1,4 +1,4 @@
-/** The applications of a root share the write that switches them. */
+/** When several applications of a root are switched together, one write to the root records them. */
 import assert from "node:assert/strict";
 import { app, testParents } from "../../support/following/simulated_parents.ts";
 

@@ -1,4 +1,6 @@
-/** A switch must not end a hold that is only on the cluster. */
+/**
+ * A switch must not undo a hold that exists only on the cluster, such as automated sync that was turned off by hand.
+ */
 import assert from "node:assert/strict";
 import { app, testParents } from "../../support/following/simulated_parents.ts";
 import { AUTOMATED } from "../../support/switch/argocd.ts";
@@ -27,7 +29,7 @@ testParents("an Application that is held on the cluster is not switched", app("c
   await argo.patchApplication("cart", setAutomated({ prune: false }));
   assert.match(await argo.run("switch cart.c1 --dry-run"), /has prune off on the cluster but on in Git/);
 
-  // Neither half of an interrupted stop is a hold.
+  // An Application that an interrupted switch has partly or fully stopped does not count as held by hand.
   for (const writes of [1, 2]) await argo.execute("switch cart.c1 --yes --timeout 5", writes);
   await argo.run("switch cart.c1 --yes");
   await argo.push(app("cart", "3"));

@@ -1,4 +1,7 @@
-/** The switch refuses if something around an application needs the other tool, and lets the rest through. */
+/**
+ * `convoy switch` refuses an application that something else, such as Kargo, needs Argo CD or Flux for. It switches the
+ * other applications.
+ */
 import assert from "node:assert/strict";
 import { flux as followedFlux } from "../../../cli/follow/flux.ts";
 import { EntryPoints } from "../../../cli/follow/settings.ts";
@@ -156,7 +159,7 @@ testFollowing("Flux never evaluates a readyExpr on a stopped object", FLUX_REPOS
   assert.match(await root.fleet.output("status pay.default.c1"), cause);
   await cluster.switch("cart --back");
   assert.equal(await readError(), undefined);
-  // A switch of both objects can record the dependency first.
+  // When both HelmReleases are switched together, the dependency may be recorded first. That is not an error.
   await root.recordSwitched("HelmRelease default/cart");
   assert.equal(await readError(), undefined);
   assert.match(await root.fleet.output("status pay.default.c1"), cause);

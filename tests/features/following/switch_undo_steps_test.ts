@@ -134,7 +134,7 @@ testFollowing("a failed switch restores Ready and only its own prune protections
   await assertUndone("cart");
   assert.equal(await readProtections(), "disabled,disabled");
 
-  // A return that fails after it has resumed the object, because Flux never reports that it has applied its source.
+  // `switch --back` fails after it has resumed the object, because Flux never reports that it has applied its source.
   await installKind(client, FLUX_SOURCES, { status: {} });
   await create(client, FLUX_SOURCES, { namespace, name: "git" });
   await create(client, KUSTOMIZATIONS, { namespace, name: "apps" }, { spec: { suspend: true } });
@@ -182,7 +182,7 @@ testFollowing("a switch waits for Flux's health checks only if their result woul
   await report("Progressing", "Detecting drift");
   await fleet.run(70);
   assert.match(await run(), /did not finish.*Detecting drift/);
-  // That check has ended, so another reconciliation may have begun.
+  // `ProgressingWithRetry` means that the health check has ended, so another reconciliation may have begun.
   await report("ProgressingWithRetry", "Running health checks");
   assert.match(await run(), /did not finish/);
 

@@ -105,7 +105,7 @@ testParents("the edits of another run stay", FILES, async (argo) => {
   assert.match(await argo.run("switch cart.c1 --yes --timeout 5", 1), /Neither Argo CD nor Convoy deploys/);
   assert.deepEqual(readRecord(await read(argo)), { releases: ["default/cart.c1"], restore });
 
-  // A second command takes the record of `pay` while this one waits.
+  // A second command overwrites the switch record of `pay` while the first command waits.
   argo.stuck.add("pay");
   argo.onTick = async () => {
     const record = readRecord(await read(argo, "pay"));
@@ -171,7 +171,7 @@ testParents("a Render that a commit replaces just before the command reads it fa
   let reads = 0;
   using _ = patch(Http1Agent.prototype, "request", (send) =>
     function (this: Http1Agent, request, ...rest) {
-      // Each of these reads is the first of its kind: in the plan, and in the check after the stop.
+      // Reads 1 and 5 are the first read for the switch's plan, and the first for the check after the stop.
       const isLate = /\/cart\.c1\/(render|diff)/.test(request.path) && [1, 5].includes(++reads);
       const path = isLate ? request.path.replace(/sha256-\w{8}/, "sha256-00000000") : request.path;
       return send.call(this, { ...request, path }, ...rest);

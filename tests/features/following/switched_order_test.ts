@@ -120,7 +120,7 @@ testOrder("a folder waits for the other tool too", async (root, fleet) => {
   await root.push(content("api", "3"));
   assert.equal(await fleet.read("api"), "3 -");
 
-  // Flux waits for the health of a dependency only if that has `wait`.
+  // Flux waits for a dependency to be healthy only if the dependency sets `wait`.
   await fleet.platform.clusters["c1"]!.client.delete(CONFIG_MAPS, { namespace: "default", name: "db" });
   await fleet.until(() => fleet.describe(RELEASES, "db.c1", "Healthy"), /^Degraded/);
   await root.push(content("api", "4"));

@@ -1,4 +1,4 @@
-/** What leads to more than a root can store fails alone, and the other applications continue. */
+/** An object whose conversion is too large for the root to store fails alone. The other applications continue. */
 import assert from "node:assert/strict";
 import { findExcess } from "../../../shared/convert/follow/capacity.ts";
 import type { OutputObject } from "../../../shared/convert/conversion.ts";
@@ -47,7 +47,7 @@ testFollowing("a switched application deploys next to a generator that yields to
   assert.deepEqual(Object.keys(await root.listSpecs()), ["cell-0-0.c1", "grid.appset.c1", "web.c1"]);
   assert.match(await root.fleet.output("status grid.appset.c1"), /root\/grid\.yaml.*12,100 Applications/);
 
-  // The capacity below assumes that the largest write, that of the health results, has entries of this size.
+  // The capacity below assumes this size for each entry of the health results, which are the largest write.
   const key = { namespace: "default", name: "c1" };
   const { inventory } = await root.fleet.convoy.client.get<ReleaseInventory>(RELEASE_INVENTORIES, key);
   const { version: _, renderRef: _ref, wave: _wave, unchanged: _same, drift: _drift, ...health } = inventory!.at(-1)!;

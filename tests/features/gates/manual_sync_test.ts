@@ -145,7 +145,7 @@ for (const [outage, faults] of Object.entries({ "is down": { down: true }, "does
       const head = await t.commit(value);
       const waiting = await t.untilWaiting(head);
       system.cluster().faults.set(faults);
-      // The first request keeps the controller busy, so that it sees the second only together with the edit.
+      // The first sync keeps the controller busy, so it sees the second sync and the spec edit at the same time.
       await convoy("sync", "web", "--no-fetch", "--revision", waiting.status!.renderRef!);
       assert.equal((await convoy("sync", "web")).code, 0);
       await system.client.patch(RELEASES, KEY, { type: "merge", body: { spec } as never }, {

@@ -79,7 +79,7 @@ testFleet("a PreSync Workflow holds the new version, can fail, and is skipped in
 
   await fleet.cli("sync", "web");
   await untilStarted(fleet, third);
-  // As with a ttlStrategy of zero seconds.
+  // The Workflow is deleted as soon as it succeeds, as with a `ttlStrategy` of zero seconds.
   await report(fleet, { phase: "Running" });
   await fleet.run(1);
   await report(fleet, { phase: "Succeeded" });

@@ -249,7 +249,7 @@ testFleet(
     for (const [name] of rows) await fleet.applyRelease(name, "c1", inGit(name));
     await untilSucceeded(fleet, Object.keys(ARGO_CASES));
     const migrated = await listMigrated(fleet);
-    // Convoy has deleted the Jobs of these.
+    // With a delete policy, Convoy has already deleted the Job, so look for the hook in the inventory.
     for (const [name] of rows.filter(([, row]) => row.deletePolicy)) {
       const { hooks } = await fleet.convoy.client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name });
       if (hooks?.length) migrated.push(name);

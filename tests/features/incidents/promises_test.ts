@@ -1,4 +1,7 @@
-/** Checks what the server says about an action against what the cluster then does, and who may learn it. */
+/**
+ * Compares what the server predicts for an action with what the cluster then does, and checks who may see the
+ * prediction.
+ */
 import assert from "node:assert/strict";
 import { API_VERSION, CONFIG_MAPS, RELEASES } from "../../../shared/api/mod.ts";
 import type { ActionPreview } from "../../../shared/api/preview/mod.ts";
@@ -121,7 +124,7 @@ testFleet("a preview names only what its user may read", FILES, async (fleet) =>
 for (const fault of ["fails", "hangs"]) {
   testFleet(`a rollback does not depend on a preview that ${fault}`, FILES, async (fleet) => {
     await deployTwice(fleet);
-    // The controller must not be the one that meets the fault.
+    // Pause the Release, so that the one-time fault hits the preview instead of the controller.
     await fleet.cli("pause", "db");
     const { storage } = fleet.convoy;
     const get = storage.get.bind(storage);

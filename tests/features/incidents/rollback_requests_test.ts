@@ -145,7 +145,10 @@ testFleet("an unpin says that it cancels the waiting rollback of a Release", ver
   assert.match(await team.run(`sync web --revision ${renderRef} --dry-run`), /warning: .*that were rolled back/);
 });
 
-/** Ends at version 1, although the versions 2 and 3 have succeeded since. `read` returns the version that runs. */
+/**
+ * Tests `rollback --revision`. Ends at version 1, although versions 2 and 3 have succeeded since. `read` returns the
+ * running version.
+ */
 async function expectNamedRollback(
   team: OnCall,
   target: string,
@@ -481,7 +484,7 @@ testIncident(
     await team.expectState(/^Soaking/);
     await team.run(ROLLBACK);
     await team.expect("4 2");
-    // A later pass ends the effect of a failure.
+    // Once a later version has passed staging, the earlier failure no longer affects the rollback.
     await team.push(version("broken"));
     await team.expect("broken 2");
     await team.stage(version("5"));

@@ -25,7 +25,7 @@ function parse(text: string): Unstructured {
   return parseDocuments(text)[0]!.value as unknown as Unstructured;
 }
 
-/** Omits the names of Releases, which contain those of the roots. */
+/** Omits the names of Releases, because they contain the name of their root. */
 function summarize({ releases, diffs }: PlanReport): unknown[] {
   return releases.filter(({ cluster }) => cluster !== "convoy-hub").map(({ action, consequences, charts, diff }) => ({
     action,

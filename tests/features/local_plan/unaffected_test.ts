@@ -25,12 +25,12 @@ import { follow } from "../../support/following/conversion.ts";
 interface App {
   name: string;
   tag?: number;
-  /** The application whose ConfigMap has its variables. */
+  /** The application whose ConfigMap supplies this application's variables. */
   variablesFrom?: string | undefined;
   dependsOn?: string | undefined;
   hasComponent?: boolean;
   hasChart?: boolean;
-  /** The application whose Deployment it has too. */
+  /** Another application, whose Deployment this application also defines. */
   copies?: string | undefined;
   /** Whether its folder has a further Kustomization. */
   hasChild?: boolean;

@@ -90,7 +90,7 @@ for (const [name, password] of Object.entries(PASSWORDS)) {
     await hold(system, values({ tag: "1.2", size: "20Gi", level: "debug", token: "b" }));
     assertPlan(await planChange(system, values({ tag: "1.3" })), "Changed", [IMAGE, "Restart StatefulSet/db"]);
 
-    // Only the hidden checksums could restart the Pods.
+    // Whether the Pods restart depends only on the hidden checksums, so the plan is incomplete.
     const revert = await planChange(system, values());
     assertPlan(revert, "Incomplete", [IMAGE]);
     assert.deepEqual(revert.notChecked.map(({ message }) => /checksum/.test(message)), [true]);

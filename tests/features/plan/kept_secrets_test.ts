@@ -63,7 +63,7 @@ const IMMUTABLE = "immutable: true";
 testRelease("a plan confirms no guess of a kept Secret", chart(RANDOM, IMMUTABLE, ""), async (app) => {
   const password = await removeDatabase(app);
   assertComplete(await plan(app, REVERT), password);
-  // The second guess passes for a generated value in one of two renders.
+  // The second template yields the guess in one render and a random value in the other, so it looks generated.
   for (const template of ['"GUESS"', 'ternary "GUESS" (randAlphaNum 16) (eq (randAlpha 9) (randAlpha 9))']) {
     const reports: string[] = [];
     for (const guess of [password, "0123456789abcdef"]) {

@@ -68,7 +68,7 @@ testFleet("a copy that sets share stays until the last of them has no use for it
   await fleet.expect({ a: "2 -", b: "2 -" }, 3);
   assert.equal(await countCopies(), 2);
 
-  // Only the stored revision of b names the first copy now.
+  // Once `a` is removed, only a stored revision of `b` refers to the first copy of the GitRepository.
   await remove("a");
   fleet.platform.sources.setDown!(true);
   await restart(fleet);

@@ -1,4 +1,4 @@
-/** A Secret with a generated value stays for as long as a claim that a workload has used together with it. */
+/** A Secret with a generated value is kept as long as a PersistentVolumeClaim that a workload used with it exists. */
 import assert from "node:assert/strict";
 import { NAMESPACES, RELEASES, type Render, RENDERS } from "../../../shared/api/mod.ts";
 import { CLAIMS } from "../../../shared/cluster/deletion/mod.ts";
@@ -64,7 +64,7 @@ testRelease("the password stays if its workload was removed long before", databa
   assert.deepEqual([await listSecrets(app), await readPassword(app)], ["db", password]);
 });
 
-/** Installs the chart, and removes from its Render what version 0.5.0 has not recorded. */
+/** Installs the chart, and strips the annotations of its Render down to what version 0.5.0 recorded. */
 async function installWithoutRecords(app: Application): Promise<string> {
   const { convoy } = app.fleet;
   const password = await install(app);

@@ -1,4 +1,7 @@
-/** A generated value returns with its Secret or its key, wherever the data that it opens is. */
+/**
+ * When a removed Secret or key is added again, it gets its last generated value, wherever the data that it protects is
+ * stored.
+ */
 import assert from "node:assert/strict";
 import { RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { CLAIMS } from "../../../shared/cluster/deletion/mod.ts";

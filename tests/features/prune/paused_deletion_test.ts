@@ -138,7 +138,7 @@ testFleet(
   },
 );
 
-/** What removes the paused Release, what restores it, and its name. */
+/** Each case has the commit that removes the paused Release, the commit that restores it, and the Release's name. */
 const REMOVALS: Record<string, [Files, Files, string]> = {
   "its manifest": [{ "hub/web.yaml": undefined }, child("web"), "web"],
   "its set": [{ "hub/web.yaml": undefined }, set("web"), "web-c1"],

@@ -1,4 +1,7 @@
-/** A commit removes a ReleaseSet. A confirmation uninstalls its Releases, and what only moves keeps its UID. */
+/**
+ * Tests commits that remove a ReleaseSet. A confirmation uninstalls its Releases. Objects that only move keep their
+ * UIDs.
+ */
 import assert from "node:assert/strict";
 import {
   CONFIG_MAPS,
@@ -109,7 +112,7 @@ testFleet(
     await fleet.commit(REMOVE);
     await untilBlocked(fleet);
     await fleet.convoy.client.delete(RELEASE_SETS, key("web"));
-    // The root refuses this if it has already noticed the deletion.
+    // The root refuses the confirmation if it has already noticed that the set is deleted.
     await fleet.output("sync root --confirm-prune");
     await untilPruned(fleet);
     await fleet.expect({ web: "1 1" }, 30);
@@ -344,7 +347,7 @@ Deno.test("a confirmation waits through a neighbor's pending preview, and names 
   await installRoot(fleet);
   await fleet.cli("pause", "release/web-c1");
   losesPreviews = true;
-  // The new file names the object of the removed set, so only a Render shows that it does not take that over.
+  // The new file mentions `web`, the removed set's object. Only a Render can show that `api` does not take it over.
   await fleet.commit({ ...REMOVE, ...set("api", APPROVAL, inGit("api")), "api/map.yaml": versioned("api", "web") });
   await untilBlocked(fleet);
   await fleet.run(20);

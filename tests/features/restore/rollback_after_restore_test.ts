@@ -16,7 +16,10 @@ interface Restored {
   hold(pattern: RegExp): () => void;
 }
 
-/** Gives each application a commit of its own, and `web`, whose name sorts last, two. Leaves the controllers stopped. */
+/**
+ * Gives each application one commit of its own, except `web`, which gets two and whose name sorts last. Leaves the
+ * controllers stopped.
+ */
 async function restore(stack: AsyncDisposableStack, kind: "Release" | "ReleaseSet"): Promise<Restored> {
   const requests: string[] = [];
   const holds = new Map<RegExp, Promise<void>>();
@@ -90,7 +93,8 @@ Deno.test("a restored set that is rolled back waits only for its own snapshots, 
     spec.source.git!.repository
   );
   await fleet.cli("rollback", "releaseset/web");
-  // The only worker has taken the followed repository, and then gets no further than the first snapshot of another set.
+  // The only fetch worker is busy with the repository that the sets follow. After that, it blocks on the first snapshot
+  // of any other set.
   hold(new RegExp(`^hub PUT .*/gitrepositories/(${foreign.join("|")})/`));
   startControllers(fleet);
   await fleet.run(3);
@@ -112,7 +116,7 @@ for (const [kind, target] of [["Release", "web"], ["ReleaseSet", "releaseset/web
     await fleet.expect({ web: "1" }, 10);
     const order = listMatches(requests, /^c1 GET .*\/configmaps\/(\w+)/);
     assert.equal(order.length, OTHERS.length + 1);
-    // One Release had already started.
+    // `web` comes second, because one other Release had already started.
     assert.equal(order[1], "web", order.join());
     assert.equal(requests.filter((line) => line.startsWith("c1 GET /api/v1/limitranges?")).length, 1);
   });

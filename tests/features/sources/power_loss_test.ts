@@ -72,7 +72,7 @@ for (const [layout, atVersion] of Object.entries(LAYOUTS)) {
     system.convoy.killProcess("manager");
     damage(join(system.dir, "manager/artifacts"));
     system.convoy.startProcess("manager");
-    // These evict what the set has read before the damage was noticed.
+    // These commits evict from the cache what the set read before the damage was noticed.
     for (let i = 0; i < 8; i++) await commitUnrelated(i);
     // With other settings, the set has to read the files of its snapshot again.
     const changed = setOf("set");

@@ -47,7 +47,7 @@ interface Gap {
   before?: Action[];
   /** Deploys version 2. */
   commit?: Files;
-  /** Follow that commit. */
+  /** The actions to run after that commit. */
   after?: Action[];
   /** The error of a wait that may take 20 seconds. */
   error: RegExp;
@@ -212,7 +212,9 @@ const HALF_SWITCHED = manifest("ReleaseSet", "web", {
   overrides: [{ clusters: { names: ["c2"] }, spec: { observeOnly: true } }],
 });
 
-/** The files, what happens to c2, and the commit. */
+/**
+ * Each case has the initial files, the actions that affect c2, and optionally the commit and the targets to wait for.
+ */
 const NOT_DUE: Record<string, [files: Files, before: Action[], commit?: Files, targets?: string[]]> = {
   "a paused cluster that it does not change": [{ ...PER_CLUSTER, ...web("1", "prod") }, ["pause web-c2"]],
   "an unreachable cluster that it does not change": [{ ...PER_CLUSTER, ...web("1", "prod") }, [cut]],

@@ -1,4 +1,4 @@
-/** After rollbacks, pins and holds, the report and the waits say of a commit what its clusters run. */
+/** After rollbacks, pins and holds, a commit's report and `convoy wait` agree with what the clusters run. */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { type CommitReport, describePlacement } from "../../../shared/api/state/mod.ts";
@@ -10,7 +10,7 @@ import { testShop } from "./shop.ts";
 
 interface Subject {
   files(version: string): Files;
-  /** What the waits name. The last one is the Release on c2. */
+  /** The targets of `convoy wait`. The last one is the Release on c2. */
   targets: string[];
 }
 

@@ -135,7 +135,10 @@ for (const [title, bad] of Object.entries({ "a syntax error": { "hub/db.yaml": B
   });
 }
 
-/** The supplier, and the commits and commands that keep it from applying new values. */
+/**
+ * Each case has the files of the Release or set that supplies values, then the commits and commands that keep it from
+ * applying new values.
+ */
 const STUCK_SUPPLIERS: Record<string, [Files, ...(Files | string)[]]> = {
   "cannot render": [sibling({}), { "config/values.yaml": BROKEN }],
   "is paused": [sibling({}), "pause config", onCluster("two")],
@@ -255,7 +258,10 @@ const perCluster = (...names: string[]): Files =>
     template: { spec: inGit("overlays/${{ cluster.name }}") },
   });
 
-/** The first files, a commit after which a child is going to read `base`, and what the clusters then get. */
+/**
+ * Each case has the initial files, a commit that makes a child read `base`, and the versions that the clusters then
+ * get.
+ */
 const INDIRECT: Record<string, [files: Files, change: Files, versions?: string]> = {
   "the base of a new Release": [{}, child("new", IN_NEW)],
   "the base of a new set's item": [{}, ITEMS],

@@ -1,4 +1,4 @@
-/** A commit is named only for what it has changed, and only where it has arrived. */
+/** Convoy attributes a version to a commit only if the commit changed the application and has reached that step. */
 import assert from "node:assert/strict";
 import { getRevision, listSetVersions, summarizeRevision } from "../../../shared/api/state/mod.ts";
 import { inGit, type SimulatedFleet } from "../../harness/simulated_fleet.ts";

@@ -120,7 +120,7 @@ testFleet("a Secret that is renewed on the cluster restarts nothing", {
   assert.deepEqual(await listRestarted(), []);
 });
 
-// With the setting off, Convoy stores the same Renders as version 0.5.0 did without it.
+// With `restartOnConfigChange: false`, Convoy stores the same Renders as version 0.5.0 did by default.
 testBoth("Renders without digests restart only for their configuration", {
   ...CHART,
   ...inChart({ ...settings("1"), ...reader("env", ENV), ...reader("db", mount()) }),
@@ -138,7 +138,7 @@ testBoth("Renders without digests restart only for their configuration", {
   assert.deepEqual(await listRestarted(), ["web"]);
   for (const id of ["3", "2"]) await app.rollBack(id);
   assert.deepEqual(await listRestarted(), ["web"]);
-  // A set also returns to the template that opts out.
+  // Skip the rest for a set, whose rollback would also restore the template with `restartOnConfigChange: false`.
   if (app.isSet) return;
   assert.match(await app.rollBack("1"), /not restarted: Deployment\/db\./);
   assert.deepEqual(await listRestarted(), ["env", "web"]);

@@ -1,4 +1,6 @@
-/** A template that has run no Pod in a step does not reach a cluster that decides by itself to run Pods. */
+/**
+ * A Pod template that ran with zero replicas in one step is not promoted to a cluster that sets its own replica count.
+ */
 import assert from "node:assert/strict";
 import { CLUSTERS } from "../../../shared/api/mod.ts";
 import { type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";

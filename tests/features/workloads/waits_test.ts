@@ -1,4 +1,7 @@
-/** A wait succeeds only once the Pods that a rollout has started have stayed up, and nothing else waits for that. */
+/**
+ * A command that waits for a rollout succeeds only once the new Pods have stayed up. Nothing else is delayed by that
+ * period.
+ */
 import assert from "node:assert/strict";
 import { API_VERSION, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";

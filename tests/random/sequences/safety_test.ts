@@ -150,7 +150,7 @@ class Invariants {
     if (id !== "Secret/password") return;
     const password = getField(current, "data", "value");
     const before = getField(previous, "data", "value");
-    // The revert of a failed commit that has supplied a password restores the earlier one.
+    // If a failed commit supplied a password, its revert restores the earlier password.
     const isRestored = before === btoa("rotated") && this.pastPasswords.has(password);
     if (previous && password !== before && !isRestored && !this.requestedPasswords.has(password)) {
       this.violations.push("the password changed");

@@ -52,7 +52,10 @@ class BusyWeek {
     return this.#findings;
   }
 
-  /** The commits are fetched together, and their pipelines wait for staging, or else for the root. */
+  /**
+   * Pushes the updates and fetches them together. Then waits for each commit as CI would: for its application's staging
+   * step, or for the root if it has no application.
+   */
   async #runMinute(updates: readonly Update[]): Promise<void> {
     const commits: Commit[] = [];
     for (const update of updates) commits.push({ ...update, sha: await this.#commit(update) });

@@ -12,7 +12,7 @@ import { condition, CONFIG_MAPS, DEPLOYMENTS, NS, type System } from "../../harn
 import { eventually } from "../base/mod.ts";
 
 export interface UserAction {
-  /** `Step` is the only step of a ReleaseSet, which needs an approval. That of a `Set` needs none. */
+  /** `Step` is the only step of a ReleaseSet, and needs an approval. `Set` is a ReleaseSet whose step needs none. */
   target: "Release" | "Step" | "Set";
   /** NAME stands for the name of the Release or the set, and RENDER for the pending Render. */
   command: string;
@@ -184,7 +184,7 @@ class Application {
     });
   }
 
-  /** Waits until the version is rolled out, or is rendered and pending if it is 3. */
+  /** Waits until the version is rolled out. For version 3, waits only until it is rendered and pending. */
   async deliver(version: string): Promise<void> {
     const { system, release, name } = this;
     const isStep = this.action.target === "Step";

@@ -14,7 +14,7 @@ const SKIP = "argocd.argoproj.io/skip-reconcile";
 const REFRESH = "argocd.argoproj.io/refresh";
 const DESTINATION = { server: LOCAL, namespace: "default" };
 const AUTOMATED_POINTER = "/spec/syncPolicy/automated";
-/** Such a write changes only `until`, so it does not count. */
+/** Matches a patch that only extends `until` in the switch record. Such patches are not counted as writes. */
 const RENEWAL =
   /^\{"metadata":\{"resourceVersion":"\d+","annotations":\{"convoy.kumodo.io\/switch":"(\\.|[^"])*"\}\}\}$/;
 

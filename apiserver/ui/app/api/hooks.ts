@@ -37,7 +37,8 @@ export interface ListOptions<T> {
   skip?: boolean;
   format?: ListFormat<T>;
   /**
-   * If the browser has so few connections that watches take turns, this list polls instead, so as not to delay them.
+   * Whether to poll instead of watching if the browser has so few connections that watches must take turns. This keeps
+   * the list from delaying other watches.
    */
   isSecondary?: boolean;
   /** Lists again whenever this value changes. */

@@ -45,7 +45,8 @@ function compare(releases: FleetRelease[]): RowVersions {
   const differing = names.filter((name) => all.some((tags) => tags.get(name) !== all[0]!.get(name)));
   const shown = differing.length > 0 ? differing : names.filter((name, index) => index === 0 || name === CHART);
   const hasCommonImage = names.some((name) => name !== CHART && all.every((tags) => tags.has(name)));
-  // The main image comes first, except in a list of the maximum length, which starts with the last change.
+  // The first name is the main image. A list of the maximum length is an exception, because it starts with the images
+  // that changed last.
   const main = names.length < MAX_STEP_VERSIONS ? names[0] : undefined;
   function toLabel(tags: Tags): string {
     const own = shown.filter((name) => tags.has(name));
@@ -55,8 +56,8 @@ function compare(releases: FleetRelease[]): RowVersions {
     if (own.length > MAX_NAMED && !own.includes(CHART) && new Set(own.map((one) => tags.get(one))).size === 1) {
       return `${tags.get(own[0]!)} (${own.length} images)`;
     }
-    // Show only the tag of the application's main image. A Release that has none of the images that differ between
-    // clusters shows its own first image.
+    // For the application's main image, show the tag without the name. If a Release has none of the images that differ
+    // between clusters, show its own first image.
     return own.map((name) => `${name === main && own.length <= MAX_NAMED ? "" : name}${tags.get(name)}`).join(
       ", ",
     ) ||

@@ -19,7 +19,10 @@ import { objectHref, withQuery } from "../router.ts";
 import { type FleetApplication, type FleetRelease, TONES } from "../fleet/model.ts";
 
 const SHOWN = 6;
-/** The number of problems that the button adds. It is limited because each Release in the list can need a request. */
+/**
+ * The number of problems that each click on the button for more adds to the list. It is limited because each listed
+ * Release can need a request.
+ */
 const SHOWN_MORE = 30;
 
 const PAGES = [RELEASES, RELEASE_SETS, CLUSTERS, ...SOURCE_RESOURCES];

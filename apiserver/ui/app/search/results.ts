@@ -61,7 +61,7 @@ export function listResults(
       state: { word: state, tone: TONES[state] },
     };
   }
-  // Offer a hash even if the search has not found it, because the commit's page can still say more about it.
+  // Offer a commit hash even if the search has not found it, because the commit's page may still have details.
   const known: CommitInfo[] = commits.length === 0 && isCommitHash(query) ? [{ sha: query }] : commits;
   const ofCommits = known.map(({ sha, subject, author }): SearchResult => ({
     kind: "Commit",

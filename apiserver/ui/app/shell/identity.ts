@@ -8,7 +8,7 @@ export interface Identity {
   user: string;
   /** The namespace in which the lists start. Empty if the user may list Releases in all namespaces. */
   namespace: string;
-  /** The namespaces of a user who may list Releases in only some. */
+  /** The namespaces in which the user may list Releases, if the user may not list them in all namespaces. */
   namespaces: string[];
 }
 

@@ -93,7 +93,10 @@ export function convertImages(
   }
 }
 
-/** Returns Helm or Kustomize if the rule names one. Otherwise Image Updater takes the first source that it can update. */
+/**
+ * Returns the source type, `Helm` or `Kustomize`, that the rule's settings imply. If they imply neither, returns
+ * undefined, and Image Updater takes the first source that it can update.
+ */
 function findWantedType({ target, helmName, helmTag, helmSpec, kustomizeName }: ImageRule): string | undefined {
   if (target?.startsWith("kustomization")) return "Kustomize";
   if (target?.startsWith("helmvalues") || (helmName ?? helmTag ?? helmSpec)) return "Helm";

@@ -327,7 +327,8 @@ function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): 
   const { deployed } = rollout;
   const finders = listHiddenRenders(ctx, rollout).map((objects) => ({
     find: createCounterpartFinder(objects),
-    // Only the deployed Render is masked. The base has placeholders, which mark even a secret made of plain words.
+    // Mask only the deployed Render. The base is rendered with placeholders instead, which also hide a secret that
+    // consists of plain words.
     findMasked: objects === deployed?.objects && objects !== rollout.base?.real
       ? createMaskedFinder(ctx.release, deployed)
       : undefined,

@@ -50,12 +50,12 @@ const PUBLIC_FIELD = new RegExp(`^/spec/(.*/)?(${
   ].join("|")
 })$`);
 /**
- * The fields whose live values count as public in a claim or a Namespace that an uninstall has left behind, as it does
- * together with a Secret.
+ * The fields whose live values count as public in a PersistentVolumeClaim or a Namespace that an uninstall has left
+ * behind.
  */
 const LEFT_FIELD =
   /^\/(metadata\/(labels\/|annotations\/helm\.sh\/resource-policy$)|spec\/(accessModes|resources|storageClassName))/;
-/** The same for Convoy's own kinds. */
+/** Like `PUBLIC_FIELD`, for Convoy's own kinds. */
 const HUB_DEFAULT = new RegExp(`^/spec/(.*/)?(${
   [
     "clusterWave|desiredState|timeout|interval|pruneHandover|scope|serviceAccountName|count|path|version|key|mode|limit",
@@ -121,7 +121,8 @@ export async function withholdGuesses(
     if (paths.length > 0 && ownership === "own") {
       const { plain, masked } = await (retained ??= loadRetainedRenders(ctx, isPublic));
       const shown = [...versions.shown, ...plain.map((find) => find(merged))];
-      // The cluster is not at the base, so a checksum that was replaced with `SUBSTITUTE` may equal the live one.
+      // The cluster may run another Render than the base, so a checksum that was replaced with `SUBSTITUTE` may really
+      // equal the live one. Count each replaced checksum as a guess.
       const substituted = Object.entries(getPodAnnotations(merged)).filter(([, value]) => value === SUBSTITUTE);
       paths = [
         ...findGuesses({ ...versions, shown, masked: masked.map((find) => find(merged)) }, live),
@@ -147,8 +148,8 @@ export async function withholdGuesses(
 }
 
 /**
- * Repeats the dry run of a workload without its edits of these annotations, which are typically checksums. Returns the result
- * only if the other fields suffice to reject, recreate or restart it.
+ * Repeats the dry run of a workload with the live values of the Pod annotations in `names`, which are typically
+ * checksums. Returns the result only if the other edits alone get the workload rejected, recreated or restarted.
  */
 async function previewWithLiveAnnotations(
   input: Required<ObjectsInput>,
@@ -226,8 +227,8 @@ export function createMaskedFinder(release: Release, render: StoredRender): Find
 }
 
 /**
- * Returns the paths of the fields in which the merged manifest may guess a hidden value. In these fields, it overwrites
- * a live value that is in no manifest that the change's author may read. It does not matter who has set the live value.
+ * Returns the paths of the fields in which the merged manifest may guess a hidden value. A live value counts as hidden
+ * if it is in no manifest that the change's author may read, no matter who has set it.
  */
 function findGuesses({ merged, shown, masked = [], real }: Versions, live: Unstructured): string[] {
   const listPaths = (from: Unstructured | undefined, to: Unstructured | undefined) =>

@@ -6,9 +6,10 @@ import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
 import type { Placeholders } from "./placeholders.ts";
 
 /**
- * - `Fixed`: functions such as `randAlphaNum` return the same on both sides and on every cluster.
- * - `Fresh`: they return new values, as in a rollout.
- * - `Renewed`: like `Fresh`, but the pipeline preserves those of the caller's `generatedSource`.
+ * How a render treats generated values, which are the results of functions such as `randAlphaNum`.
+ * - `Fixed`: they are the same before and after the merge, and on every cluster.
+ * - `Fresh`: they are new, as in a rollout.
+ * - `Renewed`: like `Fresh`, but the pipeline preserves the values in the caller's `generatedSource`.
  */
 export type GeneratedValues = "Fixed" | "Fresh" | "Renewed";
 

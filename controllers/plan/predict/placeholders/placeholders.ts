@@ -18,8 +18,8 @@ export class Placeholders {
   /** The states of the SOPS files that the change adds or edits. */
   readonly encryptedFiles = new Set<"Verified" | "Unverified">();
   /**
-   * The ConfigMaps whose data is private, because their manifest is not in Git on at least one side. A change therefore
-   * cannot reveal the data of one by adding its manifest.
+   * The ConfigMaps whose data is private, because their manifest is missing from Git before or after the merge. A
+   * change therefore cannot reveal a ConfigMap's data by adding its manifest.
    */
   readonly privateConfigMaps = new Set<string>();
   /** The objects that lookups have returned, with placeholders. */

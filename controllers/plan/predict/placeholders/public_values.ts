@@ -12,7 +12,10 @@ import { listSources, type RenderJob } from "../../../../shared/render/pipeline/
 
 export type IsPublic = (text: string) => boolean;
 
-/** Matches a short quantity or duration, such as `512Mi`. It stays, because a placeholder would be invalid there. */
+/**
+ * Matches a short quantity or duration, such as `512Mi`. Such a value is not replaced, because a placeholder would be
+ * invalid in its field.
+ */
 const QUANTITY = /^\d{1,4}(m|[KMGT]i|ms|s|h)$/;
 
 export function isEntryValuesSecret({ spec }: Release, { kind, name }: { kind: string; name: string }): boolean {
@@ -26,8 +29,8 @@ export function readsPrivateSettings(release: Release): boolean {
 }
 
 /**
- * Returns a function that tests whether a value is public. It is if it is short, or if the base already shows it in a
- * file or in the name of an object.
+ * Returns a function that tests whether a value is public. A value is public if it is short, or if the base already
+ * shows it in a file or in the name of an object.
  * @param job the render job of the base, with a placeholder for every value
  * @param objects the objects of the base, rendered with the real values
  */

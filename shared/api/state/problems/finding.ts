@@ -14,7 +14,7 @@ export interface Finding {
   type?: string | undefined;
   /** The command to run next, without a namespace flag. */
   next: string;
-  /** The namespace to run it in. The default is that of the object. */
+  /** The namespace in which to run `next`. The default is the object's namespace. */
   nextNamespace?: string | undefined;
   /** Whether the finding reports a hold, such as the pin of a ready Release. `reason` is then the name of the hold. */
   isHold?: boolean | undefined;

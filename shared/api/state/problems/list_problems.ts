@@ -126,9 +126,9 @@ function describeOrphan({ metadata }: ReleaseRow): Finding {
 }
 
 /**
- * Links the findings of a set and of its Releases, so that each problem is listed once. If a step has failed, the
- * Releases with the failure that the set's headline names become effects of the set. During a rollout, the set becomes
- * an effect of its Releases, whose findings have more detail.
+ * Links the findings of a set and of its Releases, so that each problem is listed once. If a step has failed, the set's
+ * headline names one failure, and the Releases with that failure are marked as effects of the set's finding. During a
+ * rollout, the set's finding is marked as the effect instead, because those of its Releases have more detail.
  */
 function relateMembers(set: ReleaseSet, rollout: Entry, members: readonly Entry[] | undefined): void {
   if (!members || rollout.type !== "RolloutSucceeded") return;
@@ -149,8 +149,8 @@ function relateMembers(set: ReleaseSet, rollout: Entry, members: readonly Entry[
 }
 
 /**
- * Drops the findings of a ReleaseSet's copy of a GitRepository if the original GitRepository is failing. The original
- * then explains whatever the copy explained.
+ * Drops the findings of a ReleaseSet's copy of a GitRepository if the original GitRepository is failing. Their
+ * `explains` entries move to the original's finding, which becomes the cause of their effects.
  */
 function mergeCopies(entries: Entry[]): Entry[] {
   const failing = new Map(
@@ -203,8 +203,8 @@ function findRootCause(entry: Entry): Entry | undefined {
 
 /**
  * Groups the entries that have the same cause into problems.
- * @param isOld whether the controller manager is down. Problems then get a note that they show the last result, except
- * those of Releases, whose findings already say so
+ * @param isOld whether the controller manager is down. Each problem then gets a note that it shows the last result.
+ * Problems of Releases get no note, because their findings already say so
  */
 function groupEntries(all: readonly Entry[], isOld: boolean): Problem[] {
   const effects = new Map<Entry, ProblemObject[]>();

@@ -160,7 +160,7 @@ function inspectSource(source: HelmRegistry): Draft[] {
   const artifacts = [...status?.artifacts ?? [], ...status?.dependencies ?? []].flatMap((
     { name, reason, message = "" },
   ) => reason ? explain({ state: "Failing", reason, message: `${name}: ${message}` }, message) : []);
-  // An outage fails every artifact.
+  // Keep one finding per cause, because a registry outage fails every artifact in the same way.
   const failed = [...Map.groupBy(artifacts, ({ explains }) => explains![0]).values()].map(([one]) => one!);
   if (failed.length > 0 || first) {
     return [...ready.filter((one) => failed.every((f) => f.reason !== one.reason)), ...failed];

@@ -4,7 +4,7 @@ import { parseConnectionError, parseSourceFailure } from "../stored_text.ts";
 /** With these reasons, one chart or artifact fails while the others of its registry work. */
 const OF_ONE_ARTIFACT = /NotFound$|^(Invalid|Sign|Digest|TooLarge|Unsupported)/;
 
-/** The first match wins. */
+/** Maps transport errors to plain descriptions. The first match wins. */
 const CONNECTION_ERRORS: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED|connection refused/i, "the connection is refused"],
   [/ENOTFOUND|EAI_[A-Z]|dns error/, "its host name is not found"],

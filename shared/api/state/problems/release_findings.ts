@@ -62,7 +62,7 @@ export function inspectRelease(state: ReleaseState, overview: Overview = summari
       (hold === "Behind" && message === cause.message))
   );
   const behind = holds.find(({ hold }) => hold === "Behind");
-  // A wait, a pause or a pin is the reason why a revision is pending.
+  // If a wait, a pause or a pin explains why a revision is pending, the `Behind` hold is only an effect of it.
   const isHeld = !isRolledBack(release) && (cause?.type === "Applied" || state.holds.includes("Pinned"));
   const problems = listCauses(state, overview).map((one) => describeCause(state, one));
   const [main] = problems;

@@ -146,15 +146,18 @@ export function listShownSources(revision: SetRevisionStatus | undefined): NonNu
 }
 
 /**
- * Where a revision is shown, which decides the commit that names it: the number of a step that has the revision or
- * returns to it, `Deployed` for any such step, or the history entry of one of its rollouts.
+ * The context in which a revision is shown. It decides which commit is shown for the revision (see
+ * {@link listNamingSources}).
+ * - A number: that step, which has the revision or returns to it.
+ * - `Deployed`: any step that has the revision or returns to it.
+ * - A history entry: that rollout of the revision.
  */
 export type RevisionPlace = number | "Deployed" | SetHistoryEntry | undefined;
 
 /**
- * Returns the source commits by which a revision is shown. A revert can repeat an earlier revision, so one revision can
- * have two commits. A deployed revision is named after the original commit, from which it is rendered. A revision that
- * waits, is being promoted or has failed is named after the commit that brought it, such as the revert.
+ * Returns the source commits to show for a revision. A revert can repeat an earlier revision, so one revision can have
+ * two commits. A deployed revision shows the original commit, from which it is rendered. A revision that waits, is
+ * being promoted or has failed shows the commit that triggered it, such as the revert.
  */
 export function listNamingSources(
   set: Pick<ReleaseSet, "status">,

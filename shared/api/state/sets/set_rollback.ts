@@ -35,15 +35,15 @@ interface Return {
 }
 
 /**
- * Plans to undo the last change that reached the clusters. Each cluster that got it returns to the previous content that
- * passed on it, so a rollback after a finished one goes further back. If no rollback is possible, returns a string that
- * explains why.
+ * Plans to undo the last change that reached the clusters. Each cluster that got the change returns to the previous
+ * content that passed on that cluster, so a second rollback goes further back. If no rollback is possible, returns a
+ * string that explains why.
  *
  * @param step by default all steps
  * @param now in ms since the epoch
- * @param revision the earlier revision to return to instead. Clients also send that of the default plan, in which a step
- * that never had it returns to an older one
- * @param isExact whether a user has named the revision, so that such a step is refused
+ * @param revision the earlier revision to return to instead. Clients also send the default target here. In that case, a
+ * step that never had the revision returns to an older one
+ * @param isExact whether a user has named the revision. A step that never had it is then refused
  */
 export function planRollback(
   set: SetState,
@@ -143,8 +143,8 @@ function planNamedReturn(
 }
 
 /**
- * Whether the set's history shows that the revision passed or was deployed in the step. The clusters' records are not
- * enough, because they keep only the last passes, and none that was rolled back.
+ * Whether the set's history shows that the revision passed or was deployed in the step. `status.records` is not enough,
+ * because it keeps only the most recent revisions that passed, and drops those that were rolled back.
  */
 function hasSucceededInStep({ status }: SetState, step: number, revision: string): boolean {
   return (status?.history ?? []).some((entry) =>
@@ -156,7 +156,7 @@ function isRetained(set: SetState, pass: PassedContent | undefined): boolean {
   return Boolean(getRevision(set, pass?.revision)?.renderRef);
 }
 
-/** Returns what each group of clusters returns to: the last revision that had passed on it at this sequence number. */
+/** Returns the rollback target of each group of clusters: the last revision that had passed there as of `sequence`. */
 function listReturns(set: SetState, members: readonly Position[], sequence: number): Return[] {
   return members.flatMap(({ record, passed, previous }) => {
     const pass = passed.find(({ first }) => first <= sequence);
@@ -173,7 +173,8 @@ function addPin(rollback: SetRollback, pin: SetRollback["pins"][number], own: re
 }
 
 /**
- * Returns the precondition `from` of a rollback: the revision of each step with clusters, or that of its pin, joined by commas.
+ * Returns the precondition `from` of a rollback: a comma-separated list with the revision of each step that has
+ * clusters. For a pinned step, that is the pin's revision.
  * @param step by default all steps
  */
 export function formatRollbackOrigin(set: SetState, step: number | undefined, now: number): string | undefined {

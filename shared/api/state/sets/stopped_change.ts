@@ -7,8 +7,8 @@ import { listSetRevisions } from "./archived_revisions.ts";
 import { listSteps } from "./promotion.ts";
 
 /**
- * The failure reasons that mean that a revision was never rendered: those that a Release reports, and those for which
- * the set cannot build the Release's spec.
+ * The failure reasons of a revision that was never rendered. Either a Release failed to fetch or render it, or the set
+ * could not build the Release's spec.
  */
 const UNBUILT = [
   ...UNRENDERED,
@@ -29,8 +29,8 @@ export interface StoppedChange {
 }
 
 /**
- * Returns the change that stopped before it reached the clusters of `step`, if there is one. It ignores a revision that
- * only waits, and a failure in a step that a later revision has passed since.
+ * Returns the change that stopped before it reached the clusters of `step`, if there is one. A revision that only waits
+ * does not count. Neither does a failure in a step, once a later revision has passed that step.
  */
 export function findStoppedChange(set: ReleaseSet, step: number): StoppedChange | undefined {
   let passedSteps = 0;

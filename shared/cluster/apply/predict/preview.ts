@@ -48,8 +48,8 @@ type PreviewOptions =
   };
 
 /**
- * Returns what an apply would do, using only reads and dry runs. `changed` may also stand for no change. For a Release
- * that observes or has `status.overwrites`, it predicts the takeover.
+ * Returns what an apply would do, using only reads and dry runs. The result can be `changed` even if no field differs.
+ * For a Release that observes or has `status.overwrites`, it predicts the result of adopting the object.
  * @throws StatusError if the apply would fail, TransportError or TargetError if the target is unreachable
  */
 export async function previewApply(

@@ -31,8 +31,8 @@ export function hasAlias(live: Unstructured, manifest: Unstructured): boolean {
 }
 
 /**
- * Returns the manifest with `digest` in place of its own. It adds {@link ALIAS_ANNOTATION}, so that later applies keep
- * that digest.
+ * Returns the manifest with its configuration digest replaced by `digest`. It records the replacement in
+ * {@link ALIAS_ANNOTATION}, so that later applies keep `digest`.
  */
 export function withAlias(manifest: Unstructured, digest: string): Unstructured {
   const { metadata } = manifest;

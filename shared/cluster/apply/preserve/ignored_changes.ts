@@ -23,7 +23,7 @@ export type FindChange = (record: string | undefined) => Promise<ManifestChange 
 
 type Value = JsonValue | undefined;
 
-/** The paths, relative to the current value, whose changes are applied, and those that keep their live value. */
+/** Paths relative to the value being merged. `applied` paths get the manifest's change, and `kept` paths do not. */
 interface Rules {
   applied: readonly Pattern[];
   kept: readonly Pattern[];

@@ -76,9 +76,10 @@ function suspensionField(live: Unstructured, release: Release): string | undefin
 }
 
 /**
- * Evaluates `spec.drift.ignore` of a Release and its Cluster. Applies, drift checks and diffs all use the result.
- * Returns an object's ignored field managers, and its ignored paths including theirs. `live` needs its managedFields.
- * @param isSelected limits the rules
+ * Returns the field managers and the paths to ignore in an object, according to `spec.drift.ignore` of the Release and
+ * of its Cluster. The paths include those that the ignored managers own, so `live` must include its managedFields.
+ * Applies, drift checks and diffs all use the result.
+ * @param isSelected if set, only the rules for which it returns true are used
  */
 export function resolveIgnoreRules(
   release: Release,

@@ -65,7 +65,7 @@ export async function keepIrreversibleFields(
       (error) => isRefusal(error) ? false : Promise.reject(error),
     );
   if (!await isAccepted(kept)) return undefined;
-  // If a new object is rejected too, the fault is in the manifest and not in the direction of the change.
+  // If the cluster also rejects the manifest as a new object, the manifest is invalid, so do not keep any fields.
   if (!isOneWay && !await createTrialCopy(apply, live)) return undefined;
   for (const path of kept) {
     const others = kept.filter((other) => other !== path);

@@ -106,8 +106,8 @@ export function isBuiltIn({ apiVersion, kind }: Unstructured): boolean {
 }
 
 /**
- * Whether the apply reverts these immutable fields, and the live version allowed recreating the object. If changing the
- * fields was allowed to recreate it, changing them back is too.
+ * Whether the apply returns these immutable fields to earlier values, and the live version allows recreating the
+ * object. If an upgrade was allowed to recreate the object to change the fields, its revert may recreate it too.
  */
 async function undoesRecreation(
   { desired, release, options: { past } }: Recreation,

@@ -65,7 +65,7 @@ export function convertApplication(application: Fields, context: ApplicationCont
     if (!key.match(/^(notifications|link\.argocd)\.argoproj\.io\/|^argocd\.argoproj\.io\/compare-options$/)) continue;
     metadata.at("annotations").key(key).drop("", "it affects only what Argo CD displays or sends", "Minor");
   }
-  // An import reports all annotations, but a following root ignores those of other tools.
+  // For a following root, report only unknown Argo CD annotations. An import reports the annotations of all tools.
   for (const key of context.isFollowed ? Object.keys(metadata.peek("annotations") ?? {}) : []) {
     if (key.startsWith("argocd.argoproj.io/") && !KNOWN_ANNOTATION.test(key)) {
       metadata.at("annotations").key(key).drop("", "Convoy has no equivalent");
@@ -140,7 +140,7 @@ function readPluginType(source: Fields, { plugins = {} }: ApplicationContext): s
   const name = source.string("plugin.name") ?? "";
   if (!Object.hasOwn(plugins, name)) throw new PluginError(source);
   for (const field of ["plugin.env", "plugin.parameters"].filter((field) => source.items(field).length > 0)) {
-    // The digest makes the message change with the field, so that a plan reports an edit of the field.
+    // Put a digest of the field in the message, so that editing the field changes the message and shows in a plan.
     const digest = sha256(canonicalJson(source.peek(field))).slice(0, 8);
     source.drop(field, `Convoy renders with ${plugins[name]} and ignores this input of the plugin (digest ${digest})`);
   }

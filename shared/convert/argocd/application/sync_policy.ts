@@ -64,7 +64,7 @@ function readOptions(policy: Fields, { isFollowed }: ApplicationContext): Set<st
   return new Set(
     policy.items("syncOptions").map((item) => {
       const option = item.string() ?? "";
-      // A following root does not lose Validate=false, because its Releases drop unknown fields wherever Argo CD does.
+      // Do not report Validate=false for a following root, whose Releases drop unknown fields wherever Argo CD does.
       if (!CARRIED_OPTIONS.test(option) && !(isFollowed && option === "Validate=false")) {
         const impact = option === "PrunePropagationPolicy=orphan" ? "DataLoss" : "Deployment";
         item.drop("", `${option}: ${LOST_OPTIONS.get(option) ?? "the option is unknown"}`, impact);

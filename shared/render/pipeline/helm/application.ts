@@ -90,8 +90,8 @@ function selectProbes(objects: readonly Unstructured[]): Unstructured[] {
 }
 
 /**
- * Removes the Secrets from the probes if these include a workload. A Secret then proves no installation, because an
- * uninstall can leave it behind together with the workload's PersistentVolumeClaim.
+ * Removes the Secrets from `probes`, the objects that show whether the application is installed, if the list includes a
+ * workload. An uninstall can leave a Secret behind with the workload's PersistentVolumeClaim, so it proves nothing.
  */
 function withoutSecrets(probes: Unstructured[]): Unstructured[] {
   return probes.some(isWorkload) ? probes.filter(({ kind }) => kind !== "Secret") : probes;

@@ -38,7 +38,10 @@ interface KeepOptions {
   isLimitedToSecrets?: boolean;
   /** Selects further fields to keep when `isLimitedToSecrets` is set. */
   isAlsoKept?(object: Unstructured, value: JsonValue): boolean;
-  /** Renders the first sample again, with each generator call such as `randAlphaNum` returning what `replace` gives. */
+  /**
+   * Renders the chart again as for the first sample render, but each generator call such as `randAlphaNum` returns the
+   * result of `replace`.
+   */
   replay?(replace: (generated: GeneratedValue) => JsonValue): Promise<readonly Unstructured[] | undefined>;
 }
 
@@ -198,7 +201,7 @@ function indexTexts(
   ];
 }
 
-/** Whether the field differs between the samples only in generated values that can be located. */
+/** Whether the field is equal in both sample renders once its known generated values are removed. */
 function isSeparable({ value, second }: GeneratedField, texts: GeneratedTexts, secondTexts: GeneratedTexts): boolean {
   return equalJson(selectFixed(texts.split(`${value}`)), selectFixed(secondTexts.split(`${second}`)));
 }

@@ -72,8 +72,8 @@ export async function findLastValues(
   if (keys?.length === 0) return new Map();
   const name = getRemovedKeysName(secret.metadata.name);
   const result = await reader?.readLive({ ...secret, metadata: { ...secret.metadata, name } });
-  // Treat a forbidden read as a missing backup Secret. An account that is limited to certain names cannot have written
-  // that Secret either.
+  // Treat a forbidden read as a missing backup Secret. If RBAC limits the Release's account to other Secret names, the
+  // account cannot have written the backup either.
   const isReadable = result && !(result.state === "Failed" && result.isForbidden);
   let values = secretData(isReadable ? requireRead(result, `read Secret "${name}"`) : undefined);
   for (const row of rows.toReversed()) {

@@ -47,8 +47,8 @@ export async function preserveValues(first: Sample, options: Options): Promise<P
   const isLimitedToSecrets = keeps === "Secrets";
   const hooks = isLimitedToSecrets && options.updatesInstallHooks ? await selectUpdatedHooks(first, earlier) : [];
   const hookValues = hooks.length > 0 ? selectHookValues(hooks, first) : [];
-  // Only values that differ between the two samples are preserved. To have a value renewed, repeat it in the second
-  // sample.
+  // The chart is rendered twice, and only values that differ between these two samples are preserved. A value is
+  // therefore renewed if the second sample repeats it.
   const second = isLimitedToSecrets ? await repeatRenewed(first, hooks, hookValues, render) : await render();
   const findHook = createCounterpartFinder(hooks);
   const hookTexts = new GeneratedTexts(hookValues);

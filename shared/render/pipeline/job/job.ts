@@ -93,7 +93,7 @@ interface CommonJob {
   /** The values for `${NAME}` substitution, or undefined if substitution is disabled. */
   variables: ReadonlyMap<string, string> | undefined;
   images: readonly SelectedImage[] | undefined;
-  /** Only changes the digest. */
+  /** Marks a job whose folded scalars (`>`) change as in Argo CD or Flux. The field only affects the job's digest. */
   reprintsFolded?: true;
 }
 
@@ -198,8 +198,8 @@ async function createJob(
   for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
   const { imagePolicies, convertedKind } = context;
   const base = { ...common, secrets, plainInputs, unreadable, notes, staleDependencies, imagePolicies, convertedKind };
-  // Version 0.5.0 left folded scalars as they were written. Change the job's digest, which replaces such a Render, only
-  // for a Release that observes, because there the new Render deploys nothing.
+  // Convoy 0.5.0 left folded scalars as they were written. Changing the job's digest replaces a Render of that version.
+  // Do so only for a Release that observes, because its new Render deploys nothing.
   const versioned = (read: readonly EngineFile[]): CommonJob =>
     convertedKind && context.isObserving && mayHaveFolded(read) ? { ...common, reprintsFolded: true } : common;
   if (type === "Manifests") {

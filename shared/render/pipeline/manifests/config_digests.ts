@@ -140,8 +140,8 @@ async function findRunning(
 }
 
 /**
- * Returns the live data without what an apply leaves alone, so that this does not count as a change: the keys that
- * another client has added, and the values that it has written to a Secret's empty keys.
+ * Returns the live data without the parts that an apply does not overwrite, so that they do not count as a change.
+ * These are the keys that another client has added, and the values that it has written to a Secret's empty keys.
  */
 function withoutForeignKeys(live: ConfigRead, reader: ConfigReader): ConfigRead {
   const data = Object.entries(findRead(reader, live)?.data ?? {})

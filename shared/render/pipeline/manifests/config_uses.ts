@@ -6,7 +6,7 @@ import { getItems, getString } from "../../../base/json_fields/mod.ts";
 export interface ConfigUse {
   kind: "ConfigMap" | "Secret";
   name: string;
-  /** Unset for all keys. */
+  /** The keys that the containers can see, or undefined if they see all keys. */
   keys: unknown[] | undefined;
   /** Whether a running container mounts the whole volume. Only then does the kubelet update the mounted files. */
   isDirectory: boolean;

@@ -39,9 +39,9 @@ export async function selectLastCopies(
   for (const [at, row] of rows.entries()) {
     if (row.inputs?.pure || !expired.includes(row.renderRef)) continue;
     const render = await tryGetRender(client, release.metadata, row.renderRef);
-    // If a key consists only of a generated value, a later Render must have the same value, because a supplied one may
-    // have replaced it by mistake. Otherwise it is enough that the key still exists. Such keys change routinely: they
-    // have other text around the value, or are not recorded as generated.
+    // If a key holds only a generated value, this Render is needed unless a later one has the same value, because a
+    // user may have overridden it by mistake. For all other keys, it is enough that a later Render has the key. Those
+    // keys change routinely, because they have other text around the value or are not recorded as generated.
     const isWhole = (secret: Unstructured, key: string): boolean =>
       render?.clusterValues?.some((one) => one.secret === identifySecret(secret) && one.key === key && !one.spans) ??
         false;

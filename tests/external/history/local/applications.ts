@@ -11,7 +11,7 @@ import { type Checkout, parseObjects } from "./checkout.ts";
 export type Output = JsonObject[] | string;
 
 export interface Application {
-  /** Equal inputs have the same output. */
+  /** Identifies the inputs of the render. Applications with equal inputs have the same output. */
   inputs: string;
   /** The names of the charts that it downloads. */
   charts?: string[];
@@ -19,7 +19,7 @@ export interface Application {
   configMaps?: JsonObject[];
   /** The chart repositories of its kustomization. */
   registries?: string[];
-  /** @param isFresh ignores an earlier output */
+  /** @param isFresh whether to render again instead of returning a cached output */
   render(isFresh?: boolean): Output;
 }
 
@@ -64,7 +64,7 @@ export class ApplicationFinder {
 
   readonly #parents = new WeakMap<object, string[]>();
 
-  /** Lists the files that may have Applications, so that other folders are rendered only if they change. */
+  /** Lists the files that may define Applications or AppProjects. Other folders are rendered only if they change. */
   #listParents(tree: Checkout): string[] {
     return this.#parents.getOrInsertComputed(
       tree.ids,
@@ -206,7 +206,7 @@ function locateChart(url: string, name: string, version: string): string[] {
   ];
 }
 
-/** Supports the directories of Git generators, in templates without functions. */
+/** Expands an ApplicationSet. It supports only `git.directories` generators, and templates without functions. */
 function generateApplications(tree: Checkout, set: JsonObject): JsonObject[] {
   const folders = new Set(tree.ids.keys().map((path) => join(path, "..")));
   return getItems(set, "spec", "generators").flatMap((generator) => {

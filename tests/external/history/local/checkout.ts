@@ -7,7 +7,7 @@ import { objectItems } from "../../../../shared/base/json_fields/mod.ts";
 import { tryParseDocuments } from "../../../../shared/base/yaml/mod.ts";
 
 export class Checkout {
-  /** The object ID of each file and folder, by path. */
+  /** The Git object ID of each file and folder, by path. */
   ids = new Map<string, string>();
 
   constructor(clone: string, readonly folder: string) {
@@ -25,7 +25,7 @@ export class Checkout {
     this.ids = new Map([[".", commit], ...entries.map(([, id, path]) => [path!, id!] as const)]);
   }
 
-  /** Returns the object IDs of paths, and of what their kustomizations and charts reference outside of them. */
+  /** Returns the Git object IDs of `paths`, and of the other paths that their kustomizations and charts refer to. */
   identify(paths: readonly string[]): string {
     const found = new Set(paths.map((path) => normalize(path).replace(/\/$/, "")));
     for (const path of found) {

@@ -102,7 +102,7 @@ interface Expected {
   changes: { id: string; after: JsonObject | undefined; isRandom(): boolean }[];
   /** The applications whose inputs change, and that one of the programs cannot render. */
   failures: string[];
-  /** Whether one of them cannot be rendered with the change. */
+  /** Whether Helm, Kustomize or Flux fails to render one of these applications after the change. */
   lacksNewVersion?: boolean;
 }
 
@@ -166,13 +166,16 @@ function addChanges(expected: Expected, key: string, ...sides: (Application | un
     expected.changes.push({
       id: `${!from ? "Added" : to ? "Changed" : "Removed"} ${formatId((to ?? from)!)}`,
       after: to,
-      // A random choice among a few values can repeat.
+      // Render up to six more times, because a template that picks among a few values can pick the same one again.
       isRandom: () => to !== undefined && [1, 2, 3, 4, 5, 6].some((index) => !rerun(index).includes(canonicalJson(to))),
     });
   }
 }
 
-/** Namespaces are ignored, because the programs leave their defaults to the cluster. */
+/**
+ * Lists the differences between the plan and the expected changes. It ignores namespaces, because Helm and Kustomize
+ * leave the default namespace to the cluster.
+ */
 function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanReport, written: JsonObject[]): string[] {
   const listed = report.releases.flatMap(({ diff }) => diff === undefined ? [] : report.diffs[diff]!.objects)
     .filter(({ group }) => !TOOL_GROUP.test(`${group}/`) && group !== "convoy.kumodo.io")
@@ -190,7 +193,10 @@ function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanRepor
   return [...mistakes, ...listed.map((id) => `only the plan has ${id}`)];
 }
 
-/** The two must have the same diffs. Names are ignored, because a local plan names an entry point after its file. */
+/**
+ * Lists the diffs that only the local plan or only the server's plan has. It ignores the names of Releases, because a
+ * local plan names an entry point after its file.
+ */
 function compareReports(...reports: [PlanReport, PlanReport]): string[] {
   const [local, served] = reports.map(({ releases, diffs }) =>
     releases.flatMap(({ origin, action, diff }) =>

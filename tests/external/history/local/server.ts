@@ -22,7 +22,7 @@ import { eventually } from "../../../support/base/mod.ts";
 import type { Application } from "./applications.ts";
 import type { Checkout } from "./checkout.ts";
 
-/** A plan needs no drift detection. */
+/** The roles that the server runs. Drift detection is left out, because a plan does not need it. */
 const ROLES = ["apiserver", "cluster", "gitrepository", "helmregistry", "ociregistry", "release", "plan", "health"];
 const TIMEOUT_MS = 600_000;
 
@@ -31,7 +31,7 @@ export class Server implements AsyncDisposable {
 
   private constructor(private readonly system: System, private readonly roots: readonly ConvertSettings[]) {}
 
-  /** @param checkout has the objects of all commits */
+  /** @param checkout a clone that has the Git objects of all commits */
   static async start(checkout: Checkout, roots: readonly ConvertSettings[], kubeVersion?: string): Promise<Server> {
     const clusters = roots.map(({ cluster }) => cluster.name);
     const system = await startSystem({ clusters, kubeVersion, flags: { role: ROLES } });
@@ -44,7 +44,10 @@ export class Server implements AsyncDisposable {
     return eventually(async () => (await this.system.client.list<Cluster>(CLUSTERS)).items[0]?.status?.version);
   }
 
-  /** Creates what an application needs besides the repository: the clusters are empty, and the charts are on loopback. */
+  /**
+   * Creates the ConfigMaps that an application reads, because the simulated clusters start empty. Also creates a
+   * HelmRegistry for each of its chart repositories, which are on loopback.
+   */
   async prepare(rootIndex: number, { configMaps = [], registries = [] }: Application): Promise<void> {
     const client = await this.system.cluster(this.roots[rootIndex]!.cluster.name).client();
     const options = { fieldManager: "test" };
@@ -65,7 +68,7 @@ export class Server implements AsyncDisposable {
     }
   }
 
-  /** Follows the commit's parent, and plans the commit. */
+  /** Moves the root Releases to the commit's parent, then returns the plan for the commit. */
   async plan(commit: string): Promise<PlanReport> {
     const { system } = this;
     const isFirst = !this.#main;
@@ -74,7 +77,7 @@ export class Server implements AsyncDisposable {
     if (isFirst) await this.#createRoots();
     else await runConvoy(system.ready.kubeconfig!, "sync", "gitrepository/apps");
     for (const { cluster } of this.roots) {
-      // A root prunes at the end of its rollout.
+      // Wait until the root's rollout has succeeded, because it prunes only at the end.
       const hasFollowed = (root: Release): boolean =>
         Boolean(root.status?.source?.revision.endsWith(this.#main!)) &&
         hasCondition(root, "Applied", "True", "Applied") && hasCondition(root, "RolloutSucceeded", "True");
@@ -95,7 +98,7 @@ export class Server implements AsyncDisposable {
     }
   }
 
-  /** Commits the same files on top of `main`, which spares the server a long history. */
+  /** Commits the files of `commit` on top of `main`, so that the server need not fetch a long history. */
   async #copy(commit: string, branch: string): Promise<string> {
     const { repository } = this.system;
     const user = ["-c", "user.name=test", "-c", "user.email=test@convoy.invalid"];

@@ -113,7 +113,7 @@ export class ConvoyInstaller {
           suspend,
           source: { git: { repository: name, path: "chart" } },
           createNamespace: {},
-          // Helm restarts no workload for its configuration.
+          // Turn off `restartOnConfigChange`, because Helm does not restart a workload when its configuration changes.
           render: {
             targetNamespace: name,
             restartOnConfigChange: false,

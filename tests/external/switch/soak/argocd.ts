@@ -1,4 +1,8 @@
-/** An app of apps that heals itself. A commit changes the spec of an even application, and the files of an odd one. @module */
+/**
+ * An Argo CD app of apps with self-heal. A commit changes the spec of an even-numbered application, and the files of an
+ * odd-numbered one.
+ * @module
+ */
 import { join } from "node:path";
 import { APPLICATIONS } from "../../../../cli/switch/argocd/application.ts";
 import { getField } from "../../../../shared/base/json_fields/mod.ts";

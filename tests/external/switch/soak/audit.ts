@@ -1,4 +1,4 @@
-/** Reads from the API server's audit log who has written the applications. @module */
+/** Reads the API server's audit log to find out which tool has written each application's ConfigMap. @module */
 import { join } from "node:path";
 import { NAMESPACE } from "./tool.ts";
 
@@ -11,7 +11,7 @@ export const AUDIT_RULES = [{
 
 export interface Write {
   isByConvoy: boolean;
-  /** NaN for a deletion. */
+  /** The version of the application that was written, or NaN for a deletion. */
   version: number;
 }
 

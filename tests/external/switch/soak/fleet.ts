@@ -1,4 +1,8 @@
-/** A control plane with the real tool, a Convoy that follows its repository, and the commits to that. @module */
+/**
+ * The soak test's setup: a control plane with the real Argo CD or Flux, a Git repository to commit to, and a Convoy
+ * that follows the repository.
+ * @module
+ */
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { wait } from "../../../../scripts/bench/convoy_process.ts";
@@ -16,7 +20,7 @@ import { AUDIT_RULES, AuditLog } from "./audit.ts";
 import { Convoy } from "./convoy.ts";
 import { type Application, NAMESPACE, ROOT, type Site, type Tool } from "./tool.ts";
 
-/** The changes that arrive within this time share a commit. */
+/** Changes that are pushed within this time go into one commit. */
 const COMMIT_MS = 4_000;
 
 export function until<T>(on: string, check: () => T | Promise<T>): Promise<NonNullable<T>> {
@@ -29,7 +33,7 @@ export class Fleet {
 
   private constructor(readonly tool: Tool, readonly site: Site, readonly convoy: Convoy, readonly audit: AuditLog) {}
 
-  /** The tool deploys version 1 of each application, and Convoy observes it. */
+  /** Starts a fleet in which the tool has deployed version 1 of each application, and Convoy observes them. */
   static async start(tool: Tool, applications: Application[], stack: AsyncDisposableStack): Promise<Fleet> {
     const options = { controllers: false, auditRules: AUDIT_RULES };
     const plane = stack.adopt(await startControlPlane(options), (plane) => plane.stop());
@@ -60,7 +64,7 @@ export class Fleet {
     const environment = [`KUBECONFIG=${plane.kubeconfig}`, `PATH=${dirname(await pinnedProgram("kubectl"))}`];
     await until("a plan without obstacles", async () => {
       const { code, output } = await convoy.run(["switch", ROOT, "--dry-run"]);
-      // The plan asks for an edit of the parent.
+      // Run the `kubectl patch` of the parent that the switch plan asks for, if there is one.
       const edit = /^ *(kubectl .* patch .*)$/m.exec(output)?.[1];
       if (edit) await run("env", [...environment, `HOME=${plane.dir}`, "/bin/sh", "-c", edit]);
       assert.ok(code === 0 && !output.includes("Skipped:"), output);

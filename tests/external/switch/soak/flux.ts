@@ -1,4 +1,8 @@
-/** A parent Kustomization that applies a HelmRelease for each even application, and a Kustomization for each odd one. @module */
+/**
+ * A parent Kustomization that applies a HelmRelease for each even-numbered application, and a Kustomization for each
+ * odd-numbered one.
+ * @module
+ */
 import { NAMESPACES } from "../../../../shared/api/mod.ts";
 import { getField } from "../../../../shared/base/json_fields/mod.ts";
 import type { KubeObject } from "../../../../shared/kube/client/mod.ts";

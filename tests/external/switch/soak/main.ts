@@ -23,7 +23,7 @@ const { tool, count, applications, seed, verbose, isolated } = createCommand(
   .parse(Deno.args, { from: "user" }).opts();
 
 if (!isolated) {
-  // Both may need a download, which the namespace would prevent.
+  // Both steps may need a download, so run them before entering the network namespace.
   await installPrograms(tool === "argocd" ? "argocd" : "switch");
   await bundledConvoy();
   Deno.exit((await runInNamespace(["run", "-A", import.meta.filename!, ...Deno.args, "--isolated"], "inherit")).code);

@@ -13,7 +13,7 @@ export type Victim = "the command" | "Convoy";
 type Deployer = "Convoy" | Tool["title"];
 
 const FLAGS = ["--yes", "--timeout=120"];
-/** The status may take a killed command to be running for a minute. */
+/** How long to wait for recovery advice. The status can show a killed command as running for up to a minute. */
 const GAP_MS = 120_000;
 const MAX_REFUSALS = 30;
 
@@ -35,7 +35,7 @@ export class Mover {
   }
 
   /**
-   * Switches or returns the application, starting when its newest commit has just been applied.
+   * Switches the application to Convoy, or back to the tool. Call it right after the newest commit has been applied.
    * @returns whether the victim was killed. A command can end before the chosen moment.
    */
   async move(target: Deployer, random: Random, victim?: Victim): Promise<boolean> {
@@ -52,7 +52,7 @@ export class Mover {
     return hasKilled;
   }
 
-  /** Checks that only this tool is set to deploy the application, and that only it applies the next commit. */
+  /** Checks that only `expected` is set to deploy the application, and that it alone applies the next commit. */
   async deploy(expected: Deployer): Promise<void> {
     const { fleet, application } = this;
     this.#checkedWrites = fleet.audit.list(application.name).length;
@@ -74,7 +74,7 @@ export class Mover {
     assert.deepEqual(await this.#listDeployers(), [expected], `Only ${expected} should still be set to deploy`);
   }
 
-  /** Repeats a command that refuses to start, as one does while Convoy has yet to compare the newest commit. */
+  /** Runs a command, and retries while it refuses to start, as it does until Convoy has compared the newest commit. */
   async #run(args: string[], random: Random, victim?: Victim): Promise<"succeeded" | "killed" | "cut off"> {
     const { fleet: { convoy }, reporter } = this;
     for (let refusals = 0;; refusals++) {
@@ -123,7 +123,10 @@ export class Mover {
     return { ...result, hasKilled };
   }
 
-  /** Runs one of the commands that the status names, if no tool deploys the application. */
+  /**
+   * Returns which tool deploys the application after an interrupted switch. If none does, it first runs one of the
+   * commands that `convoy status` suggests.
+   */
   async #recover(random: Random): Promise<Deployer> {
     const { fleet: { convoy }, reporter } = this;
     for (;;) {
@@ -146,7 +149,10 @@ export class Mover {
     }
   }
 
-  /** Reads the tool's object, and the Release once it has the root's last edit. */
+  /**
+   * Lists the tools that are set to deploy the application. It first waits until the Release agrees with its root on
+   * whether the application is switched.
+   */
   async #listDeployers(): Promise<Deployer[]> {
     const { fleet: { convoy, tool, site }, application } = this;
     const { resource, namespace } = tool.locate(application);

@@ -4,7 +4,7 @@ import { Fleet } from "./fleet.ts";
 import { Mover, type Victim } from "./mover.ts";
 import type { Tool } from "./tool.ts";
 
-/** Every fifth pair of a switch and its return has a kill. */
+/** In every fifth round trip (a switch and its return), the soak kills the command or Convoy. */
 const KILL_EVERY = 5;
 
 export interface SoakOptions {
@@ -33,7 +33,7 @@ export async function soak(tool: Tool, { count, seed, isVerbose, ...options }: S
     let victim: Victim | undefined = number % KILL_EVERY === 0
       ? random.pick(["the command", "the command", "Convoy"])
       : undefined;
-    // A pair whose command has ended before its kill is repeated.
+    // Repeat the round trip if the command ended before the kill could happen.
     do {
       const isInSwitch = random.chance(0.5);
       if (await mover.move("Convoy", random, isInSwitch ? victim : undefined)) victim = undefined;

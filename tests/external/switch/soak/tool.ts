@@ -39,7 +39,7 @@ export interface Tool {
   locate(application: Application): { resource: Resource; namespace: string; release: string };
   /** Whether the tool applies the application's objects. */
   isActive(object: KubeObject): boolean;
-  /** Whether the parent brings the object's next commit to it. */
+  /** Whether the parent still updates this object from Git. */
   isUpdated(object: KubeObject): boolean;
 }
 

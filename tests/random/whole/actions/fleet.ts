@@ -192,7 +192,10 @@ export const FLEET: Record<string, Action> = {
   },
 };
 
-/** Whether the commit changes only the files of a child that the root has yet to create. The commit that adds it has the result. */
+/**
+ * Whether the commit changes only the files of a child that the root has yet to create. The child's result then belongs
+ * to the commit that adds the child.
+ */
 function editsUncreatedChild(world: World, release: ReleaseModel, commit: string): boolean {
   const { app } = release;
   if (release.hasExisted || world.readRelease(release) || world.readSet(app)) return false;

@@ -72,7 +72,7 @@ export const FOLLOW: Record<string, Action> = {
       migration.withdrawn.add("cart");
       await commit(world, app, { ...before, tags });
       await world.runUntil(() => false, Number(seconds) * 1000);
-      // A step announces only one commit.
+      // A step of the script can announce only one commit, so the second commit needs a new step.
       world.beginStep();
       await commit(world, app, before);
       await migration.deploy();
@@ -107,7 +107,7 @@ export const FOLLOW: Record<string, Action> = {
         if (hasRecord) migration.switched.add(one);
         if (code !== 0) migration.interrupted.add(one);
         else if (!hasRecord) migration.interrupted.delete(one);
-        // The root has no Release for an application that it takes to have left Git.
+        // The root has no Release for an application that it believes was removed from Git.
         if (code !== 0 || !live || !release || !(target === "cart" || out.includes(`/${nameObject(app, one)} `))) {
           continue;
         }

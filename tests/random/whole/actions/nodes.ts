@@ -14,7 +14,7 @@ const NODE = "node-1";
 const LOSS_MS = 120_000;
 const ROLLOUT_MS = 60_000;
 
-/** Whether the Release is the first to get a commit, and no other rollout on any cluster can meet the loss. */
+/** Whether the Release is the first to get a commit, and losing a node cannot affect another rollout on any cluster. */
 function canLoseNode(release: ReleaseModel, world: World): boolean {
   const { app, live } = release;
   const isAlone = !app.dependency && app.clusterWave === 0 && !world.hasRoot && !world.gitHost;
@@ -24,7 +24,10 @@ function canLoseNode(release: ReleaseModel, world: World): boolean {
 }
 
 export const NODES: Record<string, Action> = {
-  /** `losenode RELEASE SECONDS` commits, and loses the node that long after the new Pod was created. It returns later. */
+  /**
+   * `losenode RELEASE SECONDS` commits, and loses the node SECONDS after the new Pod was created. The node comes back
+   * later.
+   */
   losenode: onRelease({
     weight: 6,
     suits: canLoseNode,

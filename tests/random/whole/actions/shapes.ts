@@ -69,7 +69,7 @@ export async function checkShapes(world: World): Promise<void> {
   for (const app of listShaped(world)) {
     const observation = getObservation(app);
     const had = (shape: Shape): boolean => app.revisions.some(({ value }) => value.shape === shape);
-    // The limit of the parents allows the removal of a Release.
+    // Removing a plain Release is within the parents' prune limit, so it needs no confirmation.
     const mayUninstall = had("none") && (observation.isConfirmed || had("releases"));
     const key = { namespace: "default", name: nameShaped(app) };
     for (const [index, cluster] of SHAPE_CLUSTERS.entries()) {

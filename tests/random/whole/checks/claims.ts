@@ -110,7 +110,10 @@ const STATEMENTS = {
   /** The revision has been rolled out at some time. A notification can be sent long after that. */
   hasRun: (subject) => !hasRun(subject) && "the revision has never run there",
 
-  /** A commit status leaves out the Releases that are observe-only, unmatched, retired or missing, unless a set has yet to create them. */
+  /**
+   * A commit status leaves out Releases that are observe-only, unmatched, retired or missing. It does include those
+   * that a set has yet to create.
+   */
   hasRunUnlessExcluded(subject) {
     const { world, release, commit } = subject;
     const { app } = release;

@@ -9,7 +9,10 @@ import { CATCH_UP_MS, type World } from "../world.ts";
 /** The time in which Convoy must notice a change of the tool's object or of the root, unless a fault delays it. */
 const NOTICE_MS = 3_000;
 
-/** A restored hub does not know the switches since its backup. */
+/**
+ * Checks that Convoy and the other tool never both deploy an application. Skipped after a restore, because the hub does
+ * not know of switches made since its backup.
+ */
 export async function checkWriters(world: World, { app, tool }: Migration): Promise<void> {
   for (const name of world.restoredStep < 0 ? FOLLOWED_NAMES : []) {
     const live = await tool.read(name);
@@ -57,7 +60,10 @@ async function findViolation(world: World, migration: Migration, name: string): 
   return undefined;
 }
 
-/** A killed command leaves the time until which it meant to work on the object. Timers fire late after a jump of the clock. */
+/**
+ * Whether a switch may still be in progress. A killed command leaves its deadline, `until`, in the switch record. After
+ * a clock jump, timers fire late, so the deadline is ignored.
+ */
 function mayBeSwitching(world: World, { object }: ToolObject): boolean {
   const { until } = JSON.parse(object.metadata.annotations?.[SWITCH_RECORD] ?? "{}");
   return until !== undefined && (world.hasClockJumped || world.platform.clock.now() <= Date.parse(until));

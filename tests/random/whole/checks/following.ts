@@ -13,7 +13,10 @@ function readTag(release: Release | undefined): unknown {
   return release?.spec.render.helm?.values?.["tag"];
 }
 
-/** Convoy writes only what is switched, takes each spec from a commit that could be built, and removes nothing for a broken one. */
+/**
+ * Checks that Convoy writes only to switched applications, takes each spec from a commit that builds, and removes no
+ * Release because of a broken commit.
+ */
 export async function checkFollowing(world: World): Promise<void> {
   for (const migration of listMigrations(world)) {
     const { app, switched, withdrawn } = migration;

@@ -4,9 +4,12 @@ import type { App } from "../model/app.ts";
 import { buildConvert, buildFollowed, type Followed, FOLLOWED_NAMES, nameObject, usesFlux } from "../model/followed.ts";
 import type { World } from "../world.ts";
 
-/** The other rules check that the cluster and the root go from `before` to `after`. The simulation's time stands still. */
+/**
+ * Checks that a local plan lists the changes from `before` to `after`. Other rules check that the cluster and the root
+ * make those changes. Simulated time does not advance.
+ */
 export async function checkLocalPlan(world: World, app: App, before: Followed, after: Followed): Promise<void> {
-  // The plan does not know the last commit that could be built.
+  // Skip a broken base: the root compares with the last commit that built, which a local plan does not know.
   if (before.isBroken) return;
   await using clone = await LocalClone.open(buildFollowed(app, before));
   await clone.write(buildFollowed(app, after));

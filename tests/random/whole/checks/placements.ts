@@ -6,7 +6,7 @@ import type { ReleaseModel } from "../model/release.ts";
 import { CATCH_UP_MS, type World } from "../world.ts";
 import type { Claim } from "./claims.ts";
 
-/** Whether each state says that the cluster has the commit. The others allow parts of both versions. */
+/** Whether each state means that the cluster runs the commit. Unlisted states allow a mix of both versions. */
 const HAS_COMMIT: Partial<Record<Placement, boolean>> = {
   Deployed: true,
   Unchanged: true,
@@ -14,7 +14,10 @@ const HAS_COMMIT: Partial<Record<Placement, boolean>> = {
   Waiting: false,
 };
 
-/** Returns the claims about the newest commit, whose `deployed` also means that its own objects have been healthy. */
+/**
+ * Checks each commit's report against the clusters. Returns a claim for each Release that reports the newest commit as
+ * `Deployed`, which also means that the commit's objects have been healthy.
+ */
 export async function checkPlacements(world: World): Promise<Claim[]> {
   const claims: Claim[] = [];
   for (const commit of world.platform.lagMs > 0 ? world.commits.slice(-1) : [...world.commits]) {

@@ -152,7 +152,7 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   if ((release.requests.deleted ?? release.requests.dropped) !== undefined || release.isUnmatched) return;
   // A child that is no longer in Git follows its source until the prune is confirmed.
   if (app.currentSettings.isRemoved && release.lastAbsentStep < world.step) return;
-  // Until then a set keeps its spec, also for the Releases that it has yet to create.
+  // Until the prune is confirmed, a set keeps its spec, even for the Releases that it has yet to create.
   const isKept = world.readSet(app)?.spec.overrides?.every(({ spec }) => !spec?.allowEmpty) ?? app.has("set");
   if (app.currentSettings.isRemoved && isKept) return;
   const planned = report.releases.find((planned) => planned.name === name);

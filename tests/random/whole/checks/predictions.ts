@@ -93,7 +93,7 @@ export async function recordPredictions(
     const release = findModel(world, name);
     const app = findApp(world, name);
     if (isUnchecked(report, app, name) || isRejected(planned) || app?.isRenamed) return false;
-    // The confirmation of an earlier removal deletes the child instead. Only the hold tells the author so.
+    // Confirming an earlier removal deletes the child instead. The plan mentions this only in its holds.
     if (app?.currentSettings.isRemoved && planned?.holds?.some((hold) => hold.includes(`removes Release ${name},`))) {
       return false;
     }

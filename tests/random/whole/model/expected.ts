@@ -30,7 +30,10 @@ export interface Version {
 export const CRASHING = "bad-crash-8s";
 export const DEFECT_TAGS: Record<string, string> = { image: "broken", crash: CRASHING, relapse: "bad-crash-55s" };
 
-/** Has characters that Go's JSON encoder escapes. No word names an application, whose claim would then keep the Secret. */
+/**
+ * The password has characters that Go's JSON encoder escapes. It must not contain an application's name, or that
+ * application's claim would keep the Secret.
+ */
 export function formatPassword(token: string): string {
   return `postgres://u:${PASSWORD_CORE}${token}@db/x?y=1&z=2`;
 }

@@ -84,7 +84,10 @@ function buildPod(app: App, name: string, own: string, tag: string, labels: obje
   };
 }
 
-/** Pods that mount a directory restart only on request. The others read variables, and rely on the default. */
+/**
+ * Whether the Pods mount their configuration as a directory, and so need `restartOnConfigChange: true` to restart.
+ * Other Pods read environment variables, and restart by default.
+ */
 function mountsConfig(app: App): boolean {
   return app.has("reloads") && app.has("kustomize");
 }

@@ -20,7 +20,7 @@ import { applyTag, type OtherTool, type ToolObject } from "./other_tool.ts";
 const SYSTEM = "flux-system";
 const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";
 const PARENT_MANAGER = "kustomize-controller";
-/** The revisions of the source and the parent are only compared with each other. */
+/** A constant is enough, because the revisions of the source and the parent are only compared with each other. */
 const REVISION = "main";
 
 export class Flux implements OtherTool {
@@ -107,7 +107,9 @@ export class Flux implements OtherTool {
     }
   }
 
-  /** Ends a reconciliation. A suspended object also confirms the request. */
+  /**
+   * Writes the status that ends a reconciliation. It acknowledges a reconcile request even if the object is suspended.
+   */
   async #report(resource: Resource, object: KubeObject, result: JsonObject): Promise<void> {
     const { generation, annotations: { [REQUESTED_AT]: token } = {} } = object.metadata;
     const status = { ...result, observedGeneration: generation!, ...token && { lastHandledReconcileAt: token } };

@@ -41,8 +41,8 @@ export interface Action {
   /** The state that the preview depends on. If it changes, the user has to review the action again. */
   basis: unknown;
   /**
-   * The pins that a rollback replaces. If they change while the dialog is open, it does not offer to review the action
-   * again, because the rollback would then go back past the version that another user chose.
+   * The pins that a rollback replaces. If they change while the dialog is open, the dialog does not offer to review the
+   * action again. The rollback would otherwise go back past the version that another user has just chosen.
    */
   pins?: string;
   /** Whether the user can confirm the action without waiting for the server's preview, as is needed in an incident. */

@@ -13,7 +13,7 @@ const CLASSES: Partial<Record<string, string>> = { "+": "added", "-": "removed" 
 interface DiffLinesProps {
   hunks: readonly Hunk[];
   isSplit: boolean;
-  /** The names of the old and the new side, where they are not simply before and after. */
+  /** The names of the old and the new side, if "before" and "after" do not describe them. */
   sides?: readonly [string, string] | undefined;
   /** Whether the first rows are rendered before they are in sight. */
   isEager: boolean;

@@ -7,7 +7,7 @@ export interface Hunk {
   /** The line numbers at which the hunk starts on the old and the new side. */
   oldStart: number;
   newStart: number;
-  /** The field whose value starts with this hunk. */
+  /** The path of a field. It is set on the first hunk of that field's value. */
   field?: string;
 }
 

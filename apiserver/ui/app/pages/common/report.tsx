@@ -62,7 +62,7 @@ const MAX_IMAGES = 100;
 
 interface ReportProps {
   report: PlanReport;
-  /** Where its commits are. */
+  /** The namespace and the GitRepository that the links to the report's commits use. */
   origin: Pick<VersionProps, "namespace" | "repository">;
   /** Whether the report is the page's main content. The diff viewer's filters and layout are then kept in the URL. */
   isPage?: boolean;

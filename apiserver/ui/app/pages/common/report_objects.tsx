@@ -10,7 +10,7 @@ import { Paged, SubjectLinks } from "./report_links.tsx";
 
 export interface ReportObjects {
   items: DiffItem[];
-  /** What the texts omit. */
+  /** Notes about the changes of version labels, which the diffs omit. */
   labels: string[];
   truncations: string[];
   valuesHidden: boolean;

@@ -12,7 +12,7 @@ import { selectionHref } from "./tree_model.ts";
 const PADDING = 20;
 /** Cards within this many pixels of the viewport are rendered too. The value exceeds the height of any card. */
 const OVERSCAN = 240;
-/** The distance of an edge from the top of its cards. */
+/** The distance in pixels from the top of a card to the point where an edge attaches. */
 const EDGE_OFFSET = 26;
 const EDGE_RADIUS = 10;
 const CARDS_PER_PAGE = 8;

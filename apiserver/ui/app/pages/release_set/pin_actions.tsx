@@ -35,9 +35,9 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
     const rollback = planRollback(set, step, now);
     if (typeof rollback === "string") return [];
     const named = rollBack(set, step, rollback, now);
-    // The server checks that there is something to undo only if the request names no revision, so omit it. The
-    // exception is a change that has stopped in an earlier step. That must not block this step's rollback, because the
-    // dialog shows the user its target.
+    // Omit the revision from the request, because only then does the server check that there is something to undo. But
+    // name the revision if a change has stopped in an earlier step. The check would then refuse this step's rollback,
+    // although the dialog has shown the user its target.
     const stopped = step === undefined ? undefined : findStoppedChange(set, step);
     const action = stopped && stopped.step !== step
       ? named

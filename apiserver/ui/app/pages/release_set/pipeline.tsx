@@ -28,7 +28,8 @@ export function Pipeline({ set, actions, releases }: PipelineProps): JSX.Element
   const byCluster = useMemo(() => releases && Map.groupBy(releases, ({ cluster }) => cluster), [releases]);
   const steps = listShownSteps(set);
   const ref = useRef<HTMLOListElement>(null);
-  // Scroll to the step that the headline names, but only at first. Later, the user may be about to click.
+  // Scroll to the step that the headline names, but only when the steps first appear. Scrolling later could move a
+  // button that the user is about to click.
   useLayoutEffect(() => {
     const line = ref.current!;
     const card = line.children[steps.indexOf(readSetHeadline(set).step!)] as HTMLElement | undefined;

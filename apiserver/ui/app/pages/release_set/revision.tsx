@@ -15,7 +15,7 @@ import { Version, type VersionProps } from "../common/version.tsx";
 import { Images } from "./images.tsx";
 import { needsRevisionId } from "./wording.ts";
 
-/** Returns the GitRepository of a revision's commits, unless they can come from several. */
+/** Returns the GitRepository of a revision's commits, or undefined unless the revision has exactly one. */
 export function findRepository(set: ReleaseSet, id: string): VersionProps["repository"] {
   const [first, ...rest] = listShownSources(getRevision(set, id)).filter(({ kind }) => kind === "GitRepository")
     .map(({ name, namespace = set.metadata.namespace! }) => ({ namespace, name }));
@@ -31,7 +31,7 @@ interface RevisionProps {
   step?: number;
   /** If set, the images and the chart that run in this step are listed instead. */
   current?: StepStatus;
-  /** Decides which commit names the revision. It defaults to the step of `current`. */
+  /** Where the revision is shown, which decides the commit that names it. It defaults to the step of `current`. */
   place?: RevisionPlace;
 }
 
