@@ -46,7 +46,7 @@ interface StatusInput {
   now: number;
 }
 
-type Category = Exclude<keyof NonNullable<ReleaseSetStatus["clusters"]>, "total" | "updated">;
+type Category = Exclude<keyof NonNullable<ReleaseSetStatus["clusters"]>, "total" | "ready" | "updated">;
 
 /** Computes the status after a reconcile. Only `records` grows with the number of clusters. */
 export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatus {

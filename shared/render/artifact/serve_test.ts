@@ -77,7 +77,10 @@ Deno.test("a failed download reports its cause: wrong key, digest mismatch, redi
       new DiskArtifactStore(join(dir, "two"), { accessKey: () => Promise.resolve(key) });
     await withArtifactServer(store, async (base) => {
       const url = base + artifactPath(digest);
-      await assert.rejects(createClientStore("bad").files(ref(digest, url), ""), failed(/HTTP 401; .* different keys from Secret/));
+      await assert.rejects(
+        createClientStore("bad").files(ref(digest, url), ""),
+        failed(/HTTP 401; .* different keys from Secret/),
+      );
       const other = `sha256:${"1".repeat(64)}`;
       await assert.rejects(createClientStore("key1").files(ref(other, url), ""), failed(/expected sha256:1/));
       assert.equal(await createClientStore("key1").has(other), false);
