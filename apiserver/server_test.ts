@@ -140,8 +140,8 @@ Deno.test("each built-in identity has only the permissions that its loops need",
     // The controller manager creates Releases on behalf of ReleaseSets.
     assert.equal(await getStatusCode(observer.create(RELEASES, release("other"))), 403);
     assert.equal(await getStatusCode(manager.create(RELEASES, release("other"))), 200);
-    // The controller manager may create a Secret here, to move entry point values out of an old root Release. It may
-    // not update or delete Secrets.
+    // The controller manager may create a Secret in any namespace, because the upgrade from 0.5.0 moves private values
+    // from a Release's spec to a new Secret. It may not update or delete Secrets here.
     assert.equal(await getStatusCode(manager.create(SECRETS, secret("root-entry-values"))), 200);
     assert.equal(await getStatusCode(manager.update(SECRETS, secret("s"))), 403);
     assert.equal(await getStatusCode(manager.delete(SECRETS, { name: "s", namespace: "default" })), 403);

@@ -60,7 +60,10 @@ const MODULES = [
 
 export type CommandName = typeof MODULES[number]["names"][number];
 
-/** Returns the import path of a command's module, as written in `MODULES`. The build uses it. */
+/**
+ * Returns the import path of a command's module, as written in `MODULES`. The build uses the paths to bundle only the
+ * modules of selected commands.
+ */
 export function findCommandModule(command: CommandName): string {
   const { load } = MODULES.find(({ names }) => names.some((name) => name === command))!;
   return /import\("(.+?)"\)/.exec(String(load))![1]!;

@@ -42,7 +42,8 @@ const PATCHES: Record<string, Patch[]> = {
   ],
   "template/template.go": [["parse.Parse(t.name,", "parseCached(t.name,"]],
   "vendor/github.com/Masterminds/sprig/v3/functions.go": [USE_TEMPLATE_COPY],
-  // Copy byte slices in one step. `deepCopy .` copies all of a chart's files, and would visit each byte by reflection.
+  // Copy byte slices in one step, instead of byte by byte through reflection. This matters when a Helm template calls
+  // `deepCopy .`, which copies the contents of all files of the chart.
   "vendor/github.com/mitchellh/copystructure/copystructure.go": [[
     "newS = wrapPtr(reflect.MakeSlice(s.Type(), s.Len(), s.Cap()))",
     "$&; if s.Type().Elem().Kind() == reflect.Uint8 { reflect.Copy(newS.Elem(), s) }",
@@ -57,7 +58,8 @@ const PATCHES: Record<string, Patch[]> = {
     ["[]*Draft{Draft4, Draft6, Draft7, Draft2019, Draft2020}", "[]*Draft{d}"],
     ["vocabs := d.activeVocabs(", "d.draft.compile(); $&"],
   ],
-  // These are the only two places that read a definition. See `deferDefinitions`.
+  // `deferDefinitions` stores each OpenAPI definition as an unparsed string. These patches parse it at the only two
+  // places where Kustomize reads a definition.
   [`${OPENAPI}/openapi.go`]: [
     ["return &ResourceSchema{Schema: rs}", "parseDeferred(rs); $&"],
     ["res, _, err := ref.GetPointer().Get(root)", "parseReferenced(root, ref); $&"],
@@ -207,9 +209,11 @@ async function applyPatches(folder: string): Promise<void> {
 }
 
 /**
- * Rewrites Kustomize's OpenAPI schema of Kubernetes so that each definition is a string, which `deferred.go` in the
- * overlay parses on its first use. A build needs few of them. Nothing reads the descriptions, but they cannot be
- * removed, because Kustomize treats an empty schema as missing.
+ * Rewrites Kustomize's OpenAPI schema of Kubernetes so that each definition is a JSON string. A Kustomize build needs
+ * few definitions, so `deferred.go` (in shared/render/engines/overlay) parses each on its first use.
+ *
+ * Descriptions are cut to one character, because nothing reads them. Removing them could leave a schema empty, which
+ * Kustomize treats as missing.
  */
 async function deferDefinitions(folder: string): Promise<void> {
   const kinds = "x-kubernetes-group-version-kind";

@@ -29,7 +29,7 @@ const MESSAGE_READERS: Record<string, string[]> = {
   ],
   // These modules reproduce the messages of kube-apiserver, whose wording is fixed.
   "The API server": ["apiserver/generic/", "shared/kube/ssa/errors.ts"],
-  // This module only rewords and shortens a message for display. Nothing is decided from its result.
+  // This module may match message text, because it only rewords and shortens messages for display.
   "Convoy, in the web UI": ["apiserver/ui/app/pages/common/phrases.ts"],
   // Each of these modules also formats the text that it parses.
   Convoy: [
@@ -38,7 +38,7 @@ const MESSAGE_READERS: Record<string, string[]> = {
     "shared/api/preview/set_previews.ts",
     "shared/convert/flux/variables.ts",
   ],
-  // This module only rewords or omits advice. No result depends on it.
+  // This module may match message text, because it only rewords or omits advice. No plan result depends on it.
   "A server's plan": ["cli/local_plan/advice.ts"],
 };
 const PRODUCT_SOURCE = /^(apiserver|cli|controllers|observer|shared)\/(?!.*_test\.tsx?$)/;

@@ -4,12 +4,16 @@ import { findFiles } from "./repository.ts";
 import { estimateSeconds, findServiceSuite, getTime } from "./test_suites.ts";
 
 /**
- * The number of CI runs (turns) over which the test files are spread. It is not a multiple of three, so that each file
- * eventually runs in all three restart modes (see `CONVOY_RESTART`).
+ * The expensive test files are spread over this many CI runs, called turns. CI also cycles through three values of
+ * `CONVOY_RESTART`, which selects how tests restart the controllers. This number must not be a multiple of three, or a
+ * file would always run with the same value.
  */
 export const TURNS = 11;
 
-/** The files that run in every turn: the main path of each suite, the deletions on a real cluster, and the upgrade. */
+/**
+ * The expensive test files that run in every CI run anyway. They cover the basic workflow of each suite, deletions on a
+ * real cluster, and the upgrade of Convoy.
+ */
 export const MAIN_PATHS: readonly string[] = [
   "clients/client_node_test.ts",
   "dist/package_test.ts",
@@ -30,8 +34,8 @@ export const MAIN_PATHS: readonly string[] = [
 ].map((file) => `tests/external/${file}`).concat("tests/random/whole/whole_test.ts", "tests/upgrade/upgrade_test.ts");
 
 /**
- * A test file that needs no service runs in only some turns if its recorded CPU time exceeds this. Smaller files cover
- * the same features.
+ * A test file runs in only some CI runs if its CPU time in tests/times.json exceeds this. Smaller files cover the same
+ * features. The limit does not apply to files that need an external service, such as a cluster or a browser.
  */
 const LARGE_SECONDS = 3;
 

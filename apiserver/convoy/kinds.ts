@@ -179,7 +179,7 @@ const entries: KindEntry[] = [
       loopStatus("Healthy"),
       conditionStatus("RolloutSucceeded", "Rollout"),
       age,
-      // The default columns fit a terminal of 120 characters, also with a namespace. The rest are for `-o wide`.
+      // The columns above fit in 120 characters, even with the NAMESPACE column of `-A`. Those below need `-o wide`.
       {
         ...column("Revision", ".status.source.revision", "string", 1),
         description:

@@ -64,18 +64,20 @@ const ALL_SOURCES = {
 };
 
 /**
- * Serves `releases/source`. By default, it responds with the fields of the source that describe the Release's own
- * artifact. The query parameter `part` selects another response:
- * - `values`: the same fields for the Release's values repository.
+ * Serves `releases/source`. By default, it responds with the Release's source object, such as a GitRepository, reduced
+ * to the fields about the artifact that this Release uses. The query parameter `part` selects another response. Below,
+ * an application is a Release or a ReleaseSet, and a parent is a Release that applies other applications.
+ * - `values`: the same fields for the repository of the Release's Helm values.
  * - `images`: the same fields for the image registry that `registry` names.
  * - `carried`: the default response, plus the status that the Release will record for fetched commits that do not
  *   affect it. Clients cannot compute this status, because the response omits the paths that a commit changes.
- * - `supply`: why the values that other Releases supply at `revision` have not reached this Release, or the Releases
- *   that match the label selector `releases`.
- * - `commit`: the commit under which the application records the result of `revision`. `step` adds that result up to
- *   the given step, or for the whole application if it is 0.
- * - `family`: the commit's result in the applications below a parent.
- * - `gaps`: the applications below a parent that lack the commit on a cluster.
+ * - `supply`: why this Release has not received the values that it reads from objects, such as ConfigMaps, that other
+ *   Releases deploy at `revision`. The label selector `releases` asks the same for further Releases.
+ * - `commit`: the commit to look up in the application's status to learn the result of `revision`. The two can differ,
+ *   for example if Convoy never fetched `revision` on its own. With `step`, the response also has the result itself: up
+ *   to that step of a ReleaseSet, or for the whole application if `step` is 0.
+ * - `family`: for a parent, the result of the commit `revision` in the applications below it.
+ * - `gaps`: for a parent, the applications below it that have not deployed `revision` to all their clusters.
  * - `changes`: the commits between `from` and `revision`.
  * - `report`: the state of `revision` in all applications that the user may read.
  * - `merge`: the commit that merged `revision` from another branch.

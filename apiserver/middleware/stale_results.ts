@@ -41,7 +41,10 @@ import type { StaleHistory } from "./stale_history.ts";
 const STALE = "Stale";
 const OF_OBSERVER = { InSync: "drift", Healthy: "health" } as const;
 const OF_RELEASES = { Applied: "release", ...OF_OBSERVER, RolloutSucceeded: "release" } as const;
-/** For each resource, the heartbeat on which each of its conditions depends. */
+/**
+ * Maps each resource and condition type to the heartbeat of the loop that writes the condition. The condition is stale
+ * if that heartbeat stops.
+ */
 const WRITERS = new Map<string, Record<string, HeartbeatName>>([
   [RELEASES.plural, OF_RELEASES],
   [RELEASE_INVENTORIES.plural, OF_OBSERVER],
@@ -67,7 +70,9 @@ export async function listStoredLeases(
   );
 }
 
-/** Returns the kind with table columns that show a result as stale if the loop that writes it is down or behind. */
+/**
+ * Returns a copy of `kind` whose table cells show "Stale" if the loop that writes their condition is down or behind.
+ */
 export function withStaleColumns(kind: KindDefinition, history: StaleHistory): KindDefinition {
   const writers = WRITERS.get(kind.plural);
   if (!writers) return kind;

@@ -29,7 +29,8 @@ export interface StartApiServerOptions {
   /** Serves only Convoy's group, behind the host's kube-apiserver. @default false */
   aggregated?: boolean;
   /**
-   * Whether to watch the heartbeats of the controllers and the observer, and mark stale results in tables and warnings.
+   * Whether to monitor the heartbeats that the controller manager and the observer write to Leases. If one stops, table
+   * cells and `Warning` headers mark the conditions that its process writes as stale.
    * @default false
    */
   monitorObserver?: boolean;

@@ -26,8 +26,8 @@ export class WriteRejected extends Error {
 }
 
 /**
- * The number of event loop turns to wait so that Deno reads its sockets. While immediates are pending, it reads them
- * only once in 61 turns. Empty turns take microseconds.
+ * The number of event loop turns to wait to be sure that Deno has read its sockets. While `setImmediate` callbacks are
+ * pending, Deno reads sockets only once in 61 turns. The wait is cheap, because an empty turn takes microseconds.
  */
 const TURNS_PER_READ = 64;
 const MAX_UNREAD_MS = 50;

@@ -10,7 +10,10 @@ import type { Storage } from "../storage/mod.ts";
 export type ListNamespaces = (user: UserInfo) => Promise<string[]>;
 
 const PREFIX = `/${GROUP}/${RELEASES.plural}/`;
-/** The number of namespaces that are authorized at once. In aggregated mode, each needs a request to kube-apiserver. */
+/**
+ * The number of namespaces for which the user's permission is checked concurrently. If Convoy runs as an aggregated API
+ * server, each check is a request to kube-apiserver.
+ */
 const BATCH_SIZE = 16;
 
 /** Returns a function that lists the namespaces that contain Releases and in which a user may list them. */

@@ -14,8 +14,8 @@ import type { Finding } from "./finding.ts";
 const MAX_LISTED = 5;
 const check = "migration";
 /**
- * Selects the observing Releases whose Argo CD or Flux object is not active, so that a large hub need not return all
- * its Releases.
+ * Selects the Releases that only observe their application, and whose Argo CD or Flux object is in a state other than
+ * Active. The server does the filtering, so that a large installation need not return all its Releases.
  */
 const fieldSelector = "spec.observeOnly=true,status.toolObject.state!=,status.toolObject.state!=Active";
 

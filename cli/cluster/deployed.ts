@@ -10,8 +10,8 @@ const SEARCH_MS = 15_000;
 const MAX_LISTED = 5;
 
 /**
- * Returns a warning if a Cluster reports untracked objects. Those have Convoy's owner label, but no Release of this hub
- * lists them.
+ * Returns a warning if a Cluster reports objects in `status.untracked`. Such objects have the label that marks them as
+ * deployed by Convoy, but no Release of this Convoy installation manages them.
  */
 function describeDeployed(clusters: readonly Cluster[]): string | undefined {
   const used = clusters.filter(({ status }) => status?.untracked?.count);

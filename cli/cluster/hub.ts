@@ -34,7 +34,7 @@ export interface Registration {
   entry: ClusterEntry;
   overrides: ConnectionOverrides;
   labels: Record<string, string>;
-  /** The name of the target's kubeconfig context. Set only if the Cluster gets read-only access (`--read-only`). */
+  /** The kubeconfig context of the cluster that is being added. Set only with `--read-only`. */
   readOnlyContext?: string | undefined;
 }
 

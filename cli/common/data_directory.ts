@@ -1,6 +1,6 @@
 /**
- * Creates the directory of `--data-dir`. In a Git checkout, `.convoy` is a symlink into the Git directory, where neither
- * `git clean` nor the removal of a worktree reaches it.
+ * Creates the directory of `--data-dir`. In a Git checkout, the data is stored inside the `.git` directory, and
+ * `.convoy` is a symlink to it. That way, neither `git clean` nor the removal of a worktree deletes the data.
  * @module
  */
 import { spawnSync } from "node:child_process";
@@ -11,8 +11,9 @@ export const DEFAULT_DATA_DIR = ".convoy";
 export const DEMO_DATA_DIR: string = join(DEFAULT_DATA_DIR, "demo");
 
 /**
- * Tells a user how to select Convoy's API server. Commands never select the demo's server automatically, because it
- * would take the place of a real one.
+ * Returns advice on how to select Convoy's API server. If the demo has written a kubeconfig, the advice names that
+ * file. Commands never use it automatically, because a command that is meant for a real installation could then go to
+ * the demo.
  */
 export function suggestKubeconfig(): string {
   const demo = join(DEMO_DATA_DIR, "kubeconfig");
@@ -85,7 +86,10 @@ function findStore(path: string): string | undefined {
   return resolve(fs.realpathSync(folder), gitDir, name);
 }
 
-/** Makes Git ignore `path`, and links it to the store. Returns false if something else is at `path`. */
+/**
+ * Makes Git ignore `path`, and creates it as a symlink to the folder `store`. Returns false if something other than
+ * that symlink already exists at `path`.
+ */
 function link(path: string, store: string): boolean {
   const exclude = join(dirname(store), "info", "exclude");
   fs.mkdirSync(dirname(exclude), { recursive: true });

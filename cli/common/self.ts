@@ -9,9 +9,14 @@ import { quoteForShell } from "../../shared/base/format/mod.ts";
 import { IS_BUNDLED } from "../../shared/base/runtime/mod.ts";
 
 /**
- * Limits V8's memory. By default the heap grows to several times its live size before a collection. Baseline code
- * (Sparkplug) takes about 5 MiB without saving measurable time. Pretenuring would allocate the objects of a rollout in
- * the old generation, which only a full collection frees. The memory saver mode is off, because it slows down large fleets.
+ * The V8 flags that reduce Convoy's memory use:
+ * - `--heap-growing-percent`: by default, the heap grows to several times its live size before a garbage collection.
+ * - `--max-semi-space-size`: limits the part of the heap that holds new objects.
+ * - `--no-sparkplug`: the code from V8's baseline compiler takes about 5 MiB, and saves no measurable time.
+ * - `--no-allocation-site-pretenuring`: otherwise, V8 would allocate a rollout's objects as long-lived ones, which only
+ *   a full garbage collection frees.
+ *
+ * V8's memory saver mode is not used, because it slows down installations with many Releases.
  *
  * The tasks in deno.json, the Dockerfile and the launchers in scripts/package repeat these flags.
  */

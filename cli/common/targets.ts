@@ -70,7 +70,10 @@ export function findKind(input: string): Resource | undefined {
   );
 }
 
-/** Returns the kind of `KIND NAME…` or `KIND -l …`. A single word is a name, because a Release may be called "cluster". */
+/**
+ * Returns the kind that the first argument names, if the arguments have the form `KIND NAME…` or `KIND -l SELECTOR`. A
+ * single argument without a selector is never taken as a kind, because a Release may be called "cluster".
+ */
 export function findLeadingKind(args: readonly string[], selector: string | undefined): Resource | undefined {
   return args.length > 1 || selector !== undefined ? findKind(args[0] ?? "") : undefined;
 }

@@ -1,4 +1,7 @@
-/** Reads the objects for `convoy status` without a name, and lists their problems. @module */
+/**
+ * Reads Convoy's objects and lists their problems, for when `convoy status` is run without an object's name.
+ * @module
+ */
 import {
   type Cluster,
   CLUSTERS,

@@ -16,8 +16,9 @@ interface ProblemGroup extends Pick<Problem, "summary" | "origin" | "note" | "is
   /** For a problem of a Release: the names of the Releases and ReleaseSets that wait for that Release. */
   waiting?: string[];
   /**
-   * For a problem of a Cluster or a source: the objects that it affects. For a problem of a Release: the objects in
-   * `waiting`, but only if one of them has a `title`, which is its name in Argo CD or Flux.
+   * The other objects that suffer from the problem. For a problem of a Cluster or a source, these are the objects that
+   * it affects. For a problem of a Release, they are the same objects as in `waiting`, and the field is set only to
+   * provide their names in Argo CD or Flux (`title`). It is unset if none of them has such a name.
    */
   affected?: ProblemObject[];
   /** The command that the report suggests as the next step, for the first entry of `objects`. */
@@ -25,7 +26,10 @@ interface ProblemGroup extends Pick<Problem, "summary" | "origin" | "note" | "is
 }
 
 export interface FleetReport extends Omit<Fleet, "problems"> {
-  /** The holds that are not listed in `problems`, such as the pin of a ready Release. Each `reason` names the hold. */
+  /**
+   * Things that block rollouts but are not listed in `problems`, such as a freeze, or a pin that keeps a ready Release
+   * at one version. The `reason` of each entry says which it is, such as `Frozen` or `Pinned`.
+   */
   holds: ProblemGroup[];
   problems: ProblemGroup[];
 }

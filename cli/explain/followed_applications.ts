@@ -25,13 +25,16 @@ const MAX_CAUSE_LENGTH = 160;
 
 export interface FollowedApplications {
   total: number;
-  /** Maps the name of each Release to the application's name in Argo CD or Flux. */
+  /** Maps the name of each application's Release to the name that the application has in Argo CD or Flux. */
   titles: Record<string, string>;
   /** The number of those that Convoy deploys. */
   switched: number;
   /** The names of the applications that no tool deploys (`Neither`), or whose deployer is not known (`Unknown`). */
   deployers: Record<Exclude<Deployer["type"], "Tool" | "Convoy">, string[]>;
-  /** Switched applications that Argo CD or Flux manages again, although nobody ran `convoy switch --back`. */
+  /**
+   * The applications that were handed over to Convoy with `convoy switch`, but that Argo CD or Flux manages again,
+   * although nobody ran `convoy switch --back`.
+   */
   returned: { name: string; message: string }[];
   /** The number of those that match Git and are healthy. */
   ready: number;
@@ -42,7 +45,7 @@ export interface FollowedApplications {
   problems: { name: string; state: OverallState; reason: string; cause: string; origin?: string | undefined }[];
   /** The names of those with `convertedFrom.differences`. */
   withDifferences: string[];
-  /** The names of the applications with objects that were removed from Git but not deleted (the flag `Unpruned`). */
+  /** The names of the applications with objects that were removed from Git, but still exist on the cluster. */
   unpruned: string[];
 }
 

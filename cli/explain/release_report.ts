@@ -56,18 +56,24 @@ export interface ReleaseReport {
   name: string;
   state: OverallState;
   flags: Flag[];
-  /** The recorded errors that explain why the Release is Failing or Uncompared. Empty in other states. */
+  /**
+   * The recorded errors that explain the state Failing or Uncompared, and empty in other states. Uncompared means that
+   * Convoy cannot compare an application that Argo CD or Flux deploys with its cluster.
+   */
   failures: Failure[];
   cluster: string;
   source: string;
   convertedFrom?: ConvertedFrom | undefined;
-  /** The tool that deploys the application. Set only if the Release replaces an Argo CD or Flux object. */
+  /** Which tool deploys the application now. Set only if the Release was converted from an Argo CD or Flux object. */
   deployer?: Deployer & { name: string } | undefined;
   /** For a root that follows another tool, its tool and cluster, and its children. */
   follows?: string | undefined;
   applications?: FollowedApplications | undefined;
   revision?: string | undefined;
-  /** The commit that made the deployed version, if `revision` is a later one that changed nothing. */
+  /**
+   * The commit that last changed the deployed manifests. Set only if `revision` is a later commit that left them
+   * unchanged.
+   */
   namedRevision?: string | undefined;
   /** For an observing Release, the revision that the cluster is compared with, and the last change of its Render. */
   observedRevision?: string | undefined;

@@ -20,7 +20,10 @@ import {
 } from "./entry.ts";
 import { readSecretEntries, reduceObject, reduceSecret } from "./redact.ts";
 
-/** The keys that the conversion reads from each of Argo CD's ConfigMaps. Other keys may hold credentials. */
+/**
+ * The keys that Convoy needs from each of Argo CD's ConfigMaps to convert Applications to Releases. Other keys are left
+ * out, because they may hold credentials.
+ */
 const RELEVANT_KEYS: Record<string, RegExp> = {
   [SETTINGS]:
     /^(resource\.(?!links|customizations\.(actions|ignoreResourceUpdates))|application\.(?!links)|kustomize\.|helm\.(?!repositories)|jsonnet\.|timeout\.reconciliation$|cluster\.|globalProjects$|installationID$)/,

@@ -19,7 +19,10 @@ export interface Deployer {
   uses: Use[];
   /** The objects that apply or generate it. It can be its own parent. */
   parents: Deployer[];
-  /** Whether its metadata says that a parent has applied it. That parent may be gone. */
+  /**
+   * Whether the tracking labels or annotations of `object` say that another Argo CD or Flux object has applied it. That
+   * other object may no longer exist.
+   */
   isTracked: boolean;
 }
 
@@ -34,7 +37,10 @@ export interface ClusterObjects {
   objects: JsonObject[];
   /** Why something could not be read, by kind or as `KIND NAMESPACE/NAME`. */
   unreadable: Map<string, string>;
-  /** The Argo CD or Flux objects that `convoy switch` has stopped, as `KIND NAMESPACE/NAME`. Omits entry points. */
+  /**
+   * The Argo CD or Flux objects whose reconciliation `convoy switch` has turned off, as `KIND NAMESPACE/NAME`. It omits
+   * entry points, which are the objects that were applied by hand, such as the top Application.
+   */
   stopped?: ReadonlySet<string>;
 }
 
@@ -43,8 +49,9 @@ export interface Selection {
   /** Empty if the entry point is made up from `--path`. */
   entries: Deployer[];
   /**
-   * Objects that `convoy switch` has stopped and whose parent is gone. They were removed from Git, and remain on the
-   * cluster only because of the switch, so they do not count as entry points.
+   * Argo CD or Flux objects whose reconciliation `convoy switch` has turned off, and whose parent object is gone.
+   * Having no parent, they look like entry points (objects that were applied by hand), but do not count as such. They
+   * were removed from Git, and remain on the cluster only because of the switch.
    */
   leftovers: Deployer[];
   hasPath: boolean;

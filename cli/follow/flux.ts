@@ -66,9 +66,10 @@ function listOwnerKeys(object: JsonObject): string[] {
 }
 
 /**
- * Whether the object is a HelmRelease that a ResourceSet generates. It is not copied into the root's settings, because
- * the copy would miss later commits to the ResourceSet. A generated Kustomization is copied anyway, because its
- * applications can only be found through it.
+ * Whether the object is a HelmRelease that a ResourceSet of the Flux Operator generates. `convoy bootstrap` does not
+ * copy such a HelmRelease into `spec.render.convert.objects`, because the copy would miss later commits to the
+ * ResourceSet. It does copy a generated Kustomization, which is the only way to find the applications below that
+ * Kustomization.
  */
 function isGeneratedChart(object: JsonObject): boolean {
   return object["kind"] === "HelmRelease" && findResourceSet(object) !== undefined;

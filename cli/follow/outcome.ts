@@ -111,8 +111,8 @@ export function assessApplications(
 }
 
 /**
- * Says how to continue or undo an interrupted switch. The commands have the placeholder NAME, so that all stopped
- * applications can share one line of the report.
+ * Says how to continue or undo a `convoy switch` that was interrupted after it had stopped Argo CD or Flux. The
+ * commands have the placeholder NAME, so that all affected applications can share one line of the report.
  */
 function describeWaysOut(release: Release): string {
   const commands = getSwitchCommands({ ...release, metadata: { ...release.metadata, name: "NAME" } });
@@ -133,7 +133,8 @@ function describeComparison(
   if (comparison === "Unregistered") {
     return { cause: "Cluster", detail: `convoy cluster add CONTEXT --name ${cluster.name}` };
   }
-  // An unreadable Secret prevents the comparison if rendering needs it, or if it is one of the rendered objects.
+  // Convoy cannot compare an application with its cluster if it may not read a Secret that the application needs for
+  // rendering (the first case), or that is one of the application's own objects (the second case).
   const isWithheld = obstacle?.reason === SECRET_UNREADABLE ||
     (obstacle?.type === "InSync" && isKubeMessage(obstacle.message, "SecretDenied"));
   if (isWithheld) return { cause: "Withheld", detail: "" };
@@ -144,8 +145,8 @@ function describeComparison(
   const awaitsSource = source && (!isCurrent(ready, source) || ready!.status === "Unknown" ||
     (ready!.reason === "SecretMissing" && listNeededSecrets(source).length > 0));
   if (!obstacle || (awaitsSource && obstacle.type === "Applied")) return { cause: "Pending", detail: "" };
-  // If a fetch has failed, use the GitRepository's message, which is shorter than the Release's. A registry's message
-  // is not used, because it can be about another chart.
+  // If a GitRepository cannot be fetched, use its message, which is shorter than the Release's. For a Helm or OCI
+  // registry, keep the Release's message, because the registry's status can be about another chart.
   const isFetch = obstacle.reason === "SourceFailed" && source?.kind === "GitRepository" && ready?.status === "False";
   const { reason, message } = isFetch ? ready : obstacle;
   return { cause: "Failure", detail: `${reason}: ${message}` };
@@ -158,8 +159,8 @@ export function countPending(applications: readonly Application[]): number {
 type Reported = Finding & Omit<Application, "findings" | "isMatching">;
 
 /**
- * Groups the findings whose messages differ only in the application's name and file. A group with one member keeps its
- * original message, including the name and file.
+ * Groups the applications' problems whose messages differ only in the application's name and file. A group with one
+ * member keeps its original message, including the name and file.
  */
 function groupByCause(found: readonly Reported[]): [detail: string, members: Reported[]][] {
   const omitOrigin = ({ detail, origin }: Reported): string =>
@@ -169,7 +170,9 @@ function groupByCause(found: readonly Reported[]): [detail: string, members: Rep
   const equal = Map.groupBy(found, omitOrigin);
   const groups = Map.groupBy(found, (one) => {
     const text = omitOrigin(one);
-    // Messages about a Secret or a Cluster keep their names, which say what the user has to copy or register.
+    // Do not replace names with placeholders if several applications already have this exact message. Do not replace
+    // them in a message about a missing Secret or Cluster either, because the user needs the name to copy or register
+    // it.
     if (equal.get(text)!.length > 1 || one.cause === "Secret" || one.cause === "Cluster") return text;
     const withoutFile = replaceWord(replaceWord(text, one.origin?.file, "<file>"), one.name, "<release>");
     return replaceWord(withoutFile, one.origin?.name, "<name>");

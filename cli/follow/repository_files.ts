@@ -1,4 +1,8 @@
-/** Reads the repository that a root is about to follow, from the user's checkout or from a temporary clone. @module */
+/**
+ * Reads the Argo CD or Flux repository that `convoy bootstrap --from` is about to follow. The files come from the
+ * user's checkout or from a temporary clone.
+ * @module
+ */
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { convertRepository } from "../../shared/convert/follow/convert_repository.ts";
 import { containsText } from "../../shared/convert/follow/entry_texts.ts";

@@ -11,7 +11,7 @@ import type { SecretOrigin } from "./entry.ts";
 /** Marks a copy, which a later run may replace. The value is the original's `NAMESPACE/NAME`. */
 export const COPIED_FROM = "convoy.kumodo.io/copied-from";
 
-/** The Secret or ConfigMap on the cluster that is copied to the hub. The copy is always a Secret. */
+/** A Secret or ConfigMap of Argo CD or Flux that is copied to Convoy's API server. The copy is always a Secret. */
 type Origin = SecretOrigin & { kind?: "ConfigMap" | undefined };
 
 const originsSchema = z.record(

@@ -40,7 +40,8 @@ export async function waitForApplications(
     if (!applied || applied.status === "Unknown") return { pending };
     const isNewest = root.status?.source?.revision === source.status?.artifact?.revision;
     if (applied.status === "True") {
-      // While a fetch fails, an existing root stays applied at its last commit. So check the source too.
+      // Check the GitRepository too. While it cannot fetch, `root`, the Release that converts the repository, keeps
+      // `Applied=True` for the last commit that was fetched.
       const ready = findCondition(source.status?.conditions, "Ready");
       if (ready?.status === "False" && isCurrent(ready, source)) {
         return { pending: ready.message, failsIfLasting: `GitRepository "${key.name}" failed: ${ready.message}` };

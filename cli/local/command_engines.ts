@@ -1,6 +1,6 @@
 /**
- * Provides the render engines for `convoy render` and `convoy plan --local`. To save time, they can start while the
- * command's modules are still loading.
+ * Provides the engines that run Helm, Kustomize and Jsonnet for `convoy render` and `convoy plan --local`. To save
+ * time, the engines can start while the command's modules are still loading.
  * @module
  */
 import { createEngines, type Engines } from "../../shared/render/pipeline/engine/mod.ts";
@@ -9,7 +9,10 @@ const OPTIONS = { workers: 1, expectsLargeJobs: true };
 
 let started: Engines | undefined;
 
-/** Starts the worker for the next call of {@link takeEngines}. The process must end with an explicit exit. */
+/**
+ * Creates the engines that the next call of {@link takeEngines} returns, and starts their worker now. The caller must
+ * end the process with an explicit exit, because nothing closes the engines if the command never takes them.
+ */
 export function startEngines(): void {
   started ??= createEngines({ ...OPTIONS, startsNow: true });
 }

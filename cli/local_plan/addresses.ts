@@ -1,6 +1,7 @@
 /**
- * Decides whether a download may use the user's credentials. That depends on whether the base commit already names its
- * address, because a change could name any server.
+ * Decides whether a download may use the user's credentials. It may if the base commit, with which the working tree is
+ * compared, already names the download's address, or if the user passes its host to `--allow-host`. Other addresses get
+ * no credentials, because the edits that are being planned could name any server.
  * @module
  */
 import { SourceFailure } from "../../controllers/sources/common/mod.ts";
@@ -13,22 +14,26 @@ export interface SourceAddress {
   /** The host name, followed by the port if the URL has one. */
   host: string;
   id: string;
-  /** Every address whose `id` starts with this prefix is trusted like this one. */
+  /**
+   * A prefix of `id`. If the base commit names this address, every address whose `id` starts with the prefix is trusted
+   * too, such as the other OCI repositories in the same folder.
+   */
   scope: string;
 }
 
 /**
  * How far a local plan trusts an address.
  * - `Base`: the base commit names the address. It gets the user's credentials.
- * - `Allowed`: the user has allowed its host. It gets the credentials, but its redirects are checked.
- * - `New`: it gets no credentials, and must be a public HTTPS server.
+ * - `Allowed`: its host is passed to `--allow-host`. It gets the credentials, but may redirect only to an allowed host
+ *   or a public HTTPS server. A Git server may not redirect at all.
+ * - `New`: any other address. It gets no credentials, and must be a public HTTPS server.
  */
 export type Trust = "Base" | "Allowed" | "New";
 
 /**
- * Returns the address of a chart or an OCI artifact. A whole HTTP chart repository counts as one address. For OCI, only
- * the folder that contains the repository does, because the user's login may also read other teams' artifacts on that
- * host.
+ * Returns the address of a chart or an OCI artifact. All charts of an HTTP chart repository have the same address. For
+ * OCI, trust extends to the repository's folder: trusting `ghcr.io/team/web` also trusts `ghcr.io/team/api`. It does
+ * not extend to the whole host, because the user's login may also read other teams' artifacts there.
  * @param name the chart or repository below an `oci://` URL
  */
 export function toRegistryAddress(url: string, name = "", insecure = false): SourceAddress | undefined {
@@ -58,8 +63,8 @@ export function toFileAddress(url: string): SourceAddress | undefined {
 }
 
 /**
- * Returns the address of a GitRepository or HelmRegistry. A converted OCIRegistry has none, because its URL is only a
- * host.
+ * Returns the address of a GitRepository or HelmRegistry. Returns undefined for an OCIRegistry: one that Convoy derives
+ * from an Argo CD or Flux source has only a host as its URL, and a whole host is too much to trust.
  */
 export function toSourceAddress({ kind, spec }: SourceObject): SourceAddress | undefined {
   if (kind === "GitRepository") return toGitAddress(spec.url);

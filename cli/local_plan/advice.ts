@@ -1,4 +1,8 @@
-/** Adapts the advice in a server's messages to a reader who has only the repository and the flags. @module */
+/**
+ * Adapts the fixes that the planner's messages suggest to `convoy plan --local`. They are written for users of a Convoy
+ * server, whereas the user of a local plan can only edit the repository or pass flags.
+ * @module
+ */
 
 const WITH = "add it to the repository, or pass it with --with";
 
@@ -18,15 +22,17 @@ const REWRITES: readonly [advice: RegExp, local: string][] = [
 ];
 
 /**
- * Matches the messages that a local plan omits: they only concern a takeover by Convoy, or they repeat the note about
- * an empty diff.
+ * Matches the two messages that a local plan omits. The first is about `convoy switch`, which hands an application over
+ * to Convoy. The second would repeat the local plan's own note, "its diff is empty, but it was rendered with
+ * placeholders".
  */
 const IRRELEVANT = /^(It is not switched|the change has no effect with placeholders)/;
 
 const DECRYPTION = /(?<=encrypted by SOPS): reference a Secret .* decrypts it/;
 
 /**
- * Rewrites or removes the advice in a message that only a user of a Convoy server could follow.
+ * Returns the message without the suggested fixes that need a Convoy server. Where a local plan has an equivalent, such
+ * as `--with` instead of running `convoy bootstrap` again, the message suggests that one.
  * @param kind the kind of the object that defines the application in Git, such as `Kustomization`
  */
 export function toLocalAdvice(message: string, kind: string | undefined): string {

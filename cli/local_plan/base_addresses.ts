@@ -1,4 +1,8 @@
-/** Finds the addresses that the base's files name, also in applications that a plan does not convert or render. @module */
+/**
+ * Finds the Git repositories, registries and remote files that the base commit refers to. It searches the commit's
+ * files directly, so it also finds the sources of applications that the plan skips.
+ * @module
+ */
 import { isObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { getField, objectItems } from "../../shared/base/json_fields/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";

@@ -19,16 +19,17 @@ export function findCacheFolder({ XDG_CACHE_HOME: xdg, HOME: home }: Environment
 }
 
 /**
- * A cache of downloaded archives on disk. An entry is looked up by the digest that its server has just reported, and is
- * verified when it is read. If the cache cannot be read or written, that costs a download but never changes a result.
+ * A cache of downloaded archives on disk. An archive is looked up by the digest that the registry or chart repository
+ * has just reported for it, and is verified against that digest when it is read. If the cache cannot be read or
+ * written, that costs a download but never changes a result.
  */
 export class ChartCache {
   constructor(private readonly folder: string, private readonly clock: Clock, private readonly maxBytes = MAX_BYTES) {}
 
   /**
-   * Returns the part of the cache that belongs to one address.
-   * @param owner identifies the address and how far it is trusted. It is part of each key, so another server cannot get
-   * a private chart from the cache by reporting that chart's digest
+   * Returns the part of the cache that belongs to one chart or OCI repository.
+   * @param owner identifies the URL, the name and the `Trust` of the download. It is part of each key, so another
+   * server cannot get a private chart from the cache by reporting that chart's digest
    */
   open(owner: string): ArchiveCache {
     return {

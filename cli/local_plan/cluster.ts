@@ -1,5 +1,7 @@
 /**
- * Replaces the clusters in a local plan. Their capabilities come from flags, and their objects from Git and `--with`.
+ * Supplies the data that a render would read from a cluster, because a local plan contacts none. Helm's capabilities
+ * come from `--kube-version` and `--api-versions`. ConfigMaps and Secrets come from Git and the files passed to
+ * `--with`.
  * @module
  */
 import type { ClusterStandIn } from "../../controllers/plan/mod.ts";
@@ -14,8 +16,8 @@ import { type ConvertedRoot, NAMESPACE } from "./conversions.ts";
 import type { Applier } from "./entry_points/entry_point.ts";
 
 /**
- * Creates a stand-in for the cluster, which gives a render its capabilities, ConfigMaps and Secrets.
- * @param given the objects of `--with`. They are used where Git lacks an object, or has it encrypted by SOPS
+ * Creates the object that a render asks for capabilities, ConfigMaps and Secrets instead of asking a cluster.
+ * @param given the objects in the files passed to `--with`. One is used if Git lacks it, or has it encrypted by SOPS
  */
 export function createStandIn(
   roots: readonly ConvertedRoot[],
@@ -47,8 +49,8 @@ export function createStandIn(
 }
 
 /**
- * Lists the ConfigMaps and Secrets that Flux applies at the base commit. If the change edits one, the planner itself
- * takes that into account.
+ * Lists the ConfigMaps and Secrets that Flux applies at the base commit. The working tree's versions are not needed: if
+ * the change edits such an object, the planner uses the edited version without consulting this list.
  */
 function listAppliedData({ base }: ConvertedRoot): JsonObject[] {
   return [...base.following.report.all.values()]

@@ -14,20 +14,24 @@ import type { PlanSide } from "../../controllers/sources/plan/mod.ts";
 import type { LocalRoot } from "./roots.ts";
 import type { Snapshots } from "./snapshots.ts";
 
-/** The namespace of all objects in the hub's snapshot. */
+/** The namespace of the Releases, sources and Clusters that a local plan creates in memory. */
 export const NAMESPACE = "default";
 /** The name of the GitRepository that stands for the clone. */
 export const REPOSITORY = "repository";
 
 export interface ConvertedRoot extends Record<PlanSide, ConvertedRepository> {
   name: string;
-  /** The conversion settings of the working tree, or those of the base commit if the change removes the root. */
+  /**
+   * The input from which the working tree was converted to Releases. If the working tree no longer has this Argo CD or
+   * Flux installation, it is the input for the base commit.
+   */
   settings: ConvertSettings;
 }
 
 /**
- * Converts a root at the base commit and in the working tree. A side that lacks the root has no applications. As on a
- * server, the result for the base is passed to the working tree's conversion as the previous result.
+ * Converts the objects of one Argo CD or Flux installation to Releases, first at the base commit and then in the
+ * working tree. If either lacks the installation, its result has no applications. The second conversion receives the
+ * result of the first, just as a Convoy server passes each conversion the result for the previous commit.
  */
 export async function convertRoot(
   root: LocalRoot,

@@ -1,4 +1,8 @@
-/** Runs the source controllers' downloads with the user's credentials and cache. @module */
+/**
+ * Downloads charts, OCI artifacts and Git repositories for a local plan. It reuses the code of the server's source
+ * controllers, but with the user's credentials and cache directory.
+ * @module
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -62,7 +66,10 @@ interface DownloadContext {
   onProgress?: ((message: string) => void) | undefined;
 }
 
-/** A registry without its `secretRef` and `verify`, whose Secrets only the cluster has. */
+/**
+ * The fields of a HelmRegistry or OCIRegistry that a local plan uses. `secretRef` and `verify` are left out, because
+ * they name Secrets that only the cluster has.
+ */
 export interface RegistryLocation {
   kind: string;
   url: string;
@@ -71,8 +78,8 @@ export interface RegistryLocation {
 
 interface Download {
   /**
-   * Identifies the download. Downloads with equal keys run only once, so both sides of a plan resolve a version range
-   * or a branch to the same files.
+   * Identifies the download. Downloads with equal keys and trust run only once, so the base commit and the working tree
+   * resolve a version range or a branch to the same files.
    */
   key: unknown[];
   title: string;
@@ -149,8 +156,8 @@ export class Downloads implements Disposable {
         `${describeDependency(dependency)}: Helm has no such repository; ${hint}`,
       );
     }
-    // A Kustomize resource is requested as a file first, and then as a Git repository. Each address is trusted
-    // separately.
+    // The URL of a remote Kustomize resource can mean a file or a Git repository, and is tried in that order. Decide
+    // separately for each meaning whether it is trusted, because the base commit may name only one of them.
     const git = type === "File"
       ? undefined
       : toGitAddress(type === "Git" ? repository : parseGitUrl(repository)?.url ?? "");
@@ -243,8 +250,8 @@ export class Downloads implements Disposable {
 }
 
 /**
- * Adds the download's title to a SourceFailure, and replaces its advice. The original advice is to change a source's
- * spec or Secret, which a local plan does not have.
+ * Starts the message of a SourceFailure with what was being downloaded, and replaces the fix that it suggests. The
+ * original fix is to edit a source object or its Secret on a Convoy server, which a local plan does not have.
  */
 function explain(error: unknown, { title, type, address, trust }: Download): unknown {
   if (!(error instanceof SourceFailure)) return error;

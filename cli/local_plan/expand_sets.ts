@@ -1,6 +1,7 @@
 /**
- * Replaces the ReleaseSets of a conversion with their Releases, which a server's set controller would have created. Only
- * an ApplicationSet that reads another repository or pull requests is converted to a set.
+ * Replaces each ReleaseSet with the Releases that a Convoy server would create for it, because a local plan runs no
+ * controllers. The ReleaseSets come from converting ApplicationSets whose generators read another repository or pull
+ * requests. Other ApplicationSets are converted directly to Releases.
  * @module
  */
 import type { EditedSources, OpenChange, PlanSide } from "../../controllers/sources/plan/mod.ts";
@@ -19,8 +20,9 @@ import { admit, createCluster, listSources } from "./hub.ts";
 const SIDES = ["base", "merged"] as const;
 
 /**
- * Replaces the ReleaseSets of a root with their Releases. A set that the change cannot affect is left out, so that
- * nothing is downloaded for it. `gaps` reports the sets whose Releases cannot be determined.
+ * Replaces the ReleaseSets of one converted Argo CD installation with their Releases. A ReleaseSet that the change
+ * cannot affect is left out, so that nothing is downloaded for it. `gaps` has a message for each ReleaseSet whose
+ * Releases cannot be determined.
  */
 export async function expandSets(
   root: ConvertedRoot,
@@ -41,8 +43,8 @@ export async function expandSets(
         listSourceNames(set).includes(metadata.name) &&
         !equalJson(find("base", kind, metadata.name), find("merged", kind, metadata.name))
       );
-    // A set for pull requests does not read the clone's branch, because each application deploys its pull request's
-    // commit.
+    // A ReleaseSet that creates one Release for each open pull request deploys the commits of those pull requests. It
+    // does not read the branch that the change is merged into, even if it uses the same repository.
     const readsClone = listSourceNames(set).includes(REPOSITORY) && !toSet(set).spec.items?.pullRequests;
     if (!isEdited && !readsClone) continue;
     const [base, merged] = await Promise.all(

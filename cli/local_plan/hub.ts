@@ -1,4 +1,8 @@
-/** Builds an in-memory copy of the objects that a Convoy server would have after converting the base commit. @module */
+/**
+ * Simulates the API of a Convoy server for the planner. It holds in memory the Releases, sources and Clusters that a
+ * server would have if it had converted the Argo CD or Flux objects of the base commit to Releases.
+ * @module
+ */
 import type * as z from "zod";
 import { createOfflineTarget, toTargets } from "../../controllers/plan/mod.ts";
 import type { SourceObject } from "../../controllers/sources/plan/mod.ts";
@@ -37,7 +41,10 @@ const SCHEMAS: Record<string, z.ZodType> = {
 
 export interface LocalHub {
   informers: InformerFactory;
-  /** Answers the dry runs of a root with the object that a server would store. */
+  /**
+   * Simulates the dry runs of Convoy's own objects, such as Releases. Each returns the object as a server would store
+   * it.
+   */
   targets: Targets;
 }
 
@@ -49,7 +56,8 @@ export function createHub(roots: readonly ConvertedRoot[]): LocalHub {
       source: { git: { repository: REPOSITORY, path: "." } },
       allowEmpty: true,
     });
-    // Add the conversion settings after validation, because a server's limits on them do not apply to a local plan.
+    // Set `render.convert` only after `create` has validated the Release, because the schema's limits on that field
+    // apply to a server and not to a local plan.
     (root as unknown as Release).spec.render.convert = settings;
     return [root, ...base.objects.map((object) => admit(withOwnerLabel(object, root)))];
   });
@@ -73,8 +81,8 @@ export function createHub(roots: readonly ConvertedRoot[]): LocalHub {
 
 export function createRepository(roots: readonly ConvertedRoot[]): OutputObject {
   const url = roots[0]?.settings.urls[0] ?? CLONE_URL;
-  // Argo CD accepts URLs that a GitRepository rejects. A placeholder can replace those, because the URL is never
-  // contacted.
+  // Use CLONE_URL if the repository's URL is one that Argo CD accepts but a GitRepository rejects. The URL makes no
+  // difference, because the files are read from the clone.
   const spec = { url: gitRepositorySpec.safeParse({ url }).success ? url : CLONE_URL };
   return { apiVersion: API_VERSION, kind: "GitRepository", metadata: { name: REPOSITORY, namespace: NAMESPACE }, spec };
 }
@@ -92,13 +100,13 @@ function create(kind: string, name: string, spec: JsonObject): Unstructured {
   return admit({ apiVersion: API_VERSION, kind, metadata: { name, namespace: NAMESPACE }, spec });
 }
 
-/** Adds the identity and the defaults that a server gives an object. */
+/** Returns a copy of the object as a server would store it, with a UID, a generation and the schema's defaults. */
 export function admit(manifest: OutputObject): Unstructured {
   const object = cloneJson(manifest);
   const { kind, metadata, spec } = object;
   const origin = isRelease(object) ? readOrigin(object) : undefined;
-  // A server hides the values of `privateConfigMaps`, because its users may not read the cluster. Here the user has
-  // supplied those ConfigMaps.
+  // `privateConfigMaps` names the ConfigMaps that are not in Git. A server masks their data, because a plan's readers
+  // may lack access to the cluster. Here the user has supplied them with `--with`, so do not mask them.
   delete origin?.privateConfigMaps;
   if (origin?.differences) origin.differences = origin.differences.filter((text) => !concernsConvoy(text));
   const uid = sha256(`${kind} ${metadata.name}`).slice(0, 32);

@@ -1,4 +1,8 @@
-/** Predicts the changes of a local plan, and rewords the results for a reader who has no cluster or server. @module */
+/**
+ * Works out the diff and the consequences for each Release in a local plan. It extends the server's `Predictor`, and
+ * rewords the messages for a user who has no cluster or Convoy server.
+ * @module
+ */
 import {
   type Prediction,
   Predictor,
@@ -20,7 +24,10 @@ interface LocalPredictorOptions {
   hasCapabilities: boolean;
   isParent(release: Release): boolean;
   onRender(release: Release): void;
-  /** Receives the latest render of each application that the change affects. */
+  /**
+   * Called with the render from which an application's diff is about to be computed. If it is called again for the same
+   * Release, the later render replaces the earlier one.
+   */
   onPredicted(release: Release, rendered: RenderedChange): void;
 }
 
@@ -34,8 +41,9 @@ export class LocalPredictor extends Predictor {
   }
 
   /**
-   * Whether the change affects the inputs of a Release's render. For a folder without a kustomization, the base class
-   * counts every file, even one that only child applications read. So this also compares the two render jobs.
+   * Whether the change affects the inputs of a Release's render. For a folder without a kustomization, `Predictor`
+   * treats every file in the folder as an input, even one that only child applications read. So this override returns
+   * false if Kustomize would get the same files and settings before and after the change.
    */
   override async hasChangedInputs(...[before, after]: Parameters<Predictor["hasChangedInputs"]>) {
     const isChanged = await super.hasChangedInputs(before, after);
@@ -74,8 +82,9 @@ export class LocalPredictor extends Predictor {
       ...gap,
       message: advise(gap.message),
     }));
-    // An empty diff of a parent needs no note. It is rendered for every edit of its children, whose own diffs show the
-    // effect.
+    // Warn if the diff is empty but the render used substitutes for cluster data, which may hide a difference. Skip the
+    // warning for a parent, such as an app of apps. A parent is rendered whenever its children's files are edited, and
+    // the children's own diffs show the effect.
     const isEmpty = before && after && !prediction.diff && !this.options.isParent(change.after!.release);
     const used = isEmpty ? this.#listSubstitutes(substitutes) : [];
     if (used.length > 0) {

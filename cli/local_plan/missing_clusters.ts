@@ -11,9 +11,10 @@ import type { ConvertedRoot } from "./conversions.ts";
 const DOCUMENTATION = /\.md$|^\.(github|gitlab)|^LICENSE/;
 
 /**
- * Returns a note that names the ApplicationSets whose cluster generators find no cluster Secret in Git. Any change of
- * manifests gets the note, because the files that such a set reads can depend on its clusters.
- * @param given the objects of `--with`. If one is a cluster Secret, no cluster is assumed to be missing
+ * Returns a note that names the ApplicationSets whose cluster generators find no cluster Secret in Git. The note is
+ * returned unless only documentation and CI files have changed. Without the clusters, it is unknown which files such an
+ * ApplicationSet reads, so any other edit could affect it.
+ * @param given the objects in the files passed to `--with`. If one is a cluster Secret, there is no note
  */
 export function listMissingClusters(
   roots: readonly ConvertedRoot[],

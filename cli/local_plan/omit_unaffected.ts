@@ -11,8 +11,9 @@ import type { Snapshots } from "./snapshots.ts";
 import { findUnaffectedFiles } from "./unaffected/find_unaffected.ts";
 
 /**
- * Returns snapshots in which the files of unaffected Flux objects are empty on both sides. With Argo CD, the snapshots
- * are returned unchanged, because its conversion builds only the sources that mention Applications.
+ * Empties the files of the Flux objects that the change cannot affect, in the in-memory copies of both the base commit
+ * and the working tree. It changes nothing if the change edits an entry point, or if Argo CD is used. For Argo CD,
+ * finding the applications is already cheap, because only the sources that mention Applications are rendered.
  */
 export async function omitUnaffected(snapshots: Snapshots, roots: readonly LocalRoot[]): Promise<Snapshots> {
   if (!roots.every(({ base, merged }) => base?.tool === "Flux" && equalJson(base, merged))) return snapshots;

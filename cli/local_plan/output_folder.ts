@@ -15,8 +15,9 @@ const INDEX = ".convoy-plan";
 const INDEX_LINE = /^([0-9a-f]{64}) {2}((?:\w[\w.-]*\/){2,}\w[\w.-]*\.yaml)$/gm;
 
 /**
- * Writes one file `CLUSTER/NAMESPACE/KIND-NAME.yaml` for each application, and removes those of the last run. An entry
- * point that no Application applies has the file `CLUSTER/entry_points/PATH.yaml`.
+ * Writes one file `CLUSTER/NAMESPACE/KIND-NAME.yaml` for each application, and removes those of the last run. The
+ * manifests that a user applies by hand to start Argo CD belong to no application, and go to
+ * `CLUSTER/entry_points/PATH.yaml`.
  * @throws Error if that would replace a file that Convoy has not written, or follow a symlink
  */
 export async function writeManifests(

@@ -1,5 +1,6 @@
 /**
- * Adjusts how the report of a local plan describes parents, which are the objects that apply other applications.
+ * Adjusts how the report of a local plan describes parents. A parent is an Argo CD or Flux object that creates other
+ * applications, such as an app of apps.
  * @module
  */
 import type { PlannedRelease, PlanReport, ReportOrigin } from "../../shared/api/plan/mod.ts";
@@ -7,15 +8,16 @@ import { readOrigin } from "../../shared/convert/follow/assemble.ts";
 import type { ConvertedRepository } from "../../shared/convert/follow/convert_repository.ts";
 import type { Applier } from "./entry_points/entry_point.ts";
 
-/** Returns the `formatOrigin` of each object that applies an application. */
+/** Returns the objects that create other applications, each in a form such as `Application argocd/root`. */
 export function listParents(sides: readonly ConvertedRepository[]): Set<string> {
   const releases = sides.flatMap(({ objects }) => objects).filter(({ kind }) => kind === "Release");
   return new Set(releases.flatMap((release) => readOrigin(release).parents ?? []));
 }
 
 /**
- * Renames each generated Application in a report to the path that it applies. Its action is always `Update`: the
- * Application exists on both sides, so gaining or losing its Release is not an installation or a removal.
+ * Hides the `appliers` from a report. They are Applications that Convoy has generated to render a path that users apply
+ * by hand, so the report shows that path as the name. The action is always `Update`: such an Application may get a
+ * Release only before or only after the change, but that does not mean that the path is installed or removed.
  */
 export function describeParents(
   report: PlanReport,
@@ -51,8 +53,8 @@ export function describeParents(
 }
 
 /**
- * Reports a Release as updated. If it had another action, its chart changes are dropped, because the other side has no
- * Release to compare the charts with.
+ * Sets a Release's action to `Update`. If it had another action, its chart changes are dropped: the Release then exists
+ * only before or only after the change, so there are no two sets of charts to compare.
  */
 function toUpdate(release: PlannedRelease): PlannedRelease {
   const { charts: _, ...rest } = release;
@@ -64,8 +66,9 @@ function renameOrigin(origin: ReportOrigin, { path }: Applier): ReportOrigin {
 }
 
 /**
- * Replaces the name of a generated Application in a message with its path. A folder can have the same name, so only the
- * phrases that are known to mean the Application are changed.
+ * Rewrites a message about an Application that Convoy has generated, so that it names the path which the Application
+ * renders. Only known phrases such as `--exclude NAME` are changed, because elsewhere the same word can be the name of
+ * a folder.
  */
 function renameIn(message: string, { name, path }: Applier): string {
   const escaped = RegExp.escape(name);

@@ -58,7 +58,10 @@ export interface LocalPlanIo {
   onProgress(text: string): void;
 }
 
-/** `--timeout` limits the whole command, so the engine gets the longest time that a timer allows. */
+/**
+ * The longest delay that a timer allows. It disables the planner's own timeout, because `--timeout` already limits the
+ * whole command.
+ */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 const NO_DRY_RUN: NotChecked = {
@@ -100,7 +103,8 @@ export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Pro
   if (options.outputDir) await writeManifests(options.outputDir, [...renders.values()], found.appliers);
   for (const message of found.failures) report.notChecked.push({ cause: "Failure", message });
   report.notChecked.push(...listMissingClusters(roots, snapshots.changed, objects));
-  // List unread files only if no application has failed, because it is unknown which files a broken one reads.
+  // Name the changed files that no application reads, but only if no application has failed. It is unknown which files
+  // a failed application reads.
   if (readPlanResult(report) === "Changed" || readPlanResult(report) === "Unchanged") {
     report.notChecked.push(...await orAbort(listUnreadFiles(clone, expanded, found.appliers), signal));
   }
@@ -146,7 +150,8 @@ async function runEngine(
   onPredicted: (release: Release, rendered: RenderedChange) => void,
 ): Promise<{ report: PlanReport; expanded: ConvertedRoot[] }> {
   const { artifacts } = snapshots;
-  // Like a pull request's Plan, this Plan has no requester whose permissions would limit it.
+  // Set `pullRequest` below, so that this Plan is treated like that of a pull request. Other Plans are limited to what
+  // the user who created them may access, and a local plan has no such user.
   const plan = {
     apiVersion: API_VERSION,
     kind: "Plan",
@@ -157,13 +162,14 @@ async function runEngine(
   const change = await createLocalSources(snapshots, { sources, allowedHosts, clock, onProgress }).open(plan, signal);
   if ("notFetched" in change) throw new Error(change.notFetched);
   using cleanup = new DisposableStack();
-  // The engine also closes `change`, but after an abort it returns before doing so.
+  // `computePlan` also closes `change`, but if it is aborted, it returns before it has done so.
   cleanup.defer(() => change.close());
   const expanded = await Promise.all(converted.map((root) => expandSets(root, change, artifacts)));
   const roots = expanded.map(({ root }) => root);
   const { informers, targets } = createHub(roots);
   const errors: unknown[] = [];
-  // Collect logged errors and throw the first one below. Otherwise the report would refer to a server's log.
+  // Collect the errors that the planner logs, and throw the first one below. Otherwise the report would only tell the
+  // user to read the server's log, which a local plan does not have.
   const logger = Object.assign(Object.create(silentLogger), {
     error: (_: string, error: unknown) => errors.push(error),
   });

@@ -1,11 +1,16 @@
-/** Avoids rendering a chart twice, once for the conversion and once for the prediction. @module */
+/**
+ * Avoids rendering a chart twice: once to find the applications that it defines, and again to compute its diff.
+ * @module
+ */
 import { sha256 } from "../../shared/render/artifact/mod.ts";
 import { encodeJob, type Engines } from "../../shared/render/pipeline/mod.ts";
 
 /**
- * Wraps the engines so that more Helm jobs are identical, because the engines run identical jobs only once. It removes
- * two differences that cannot change the manifests: `listSnippets` is always set, and `placeholders` is dropped for a
- * chart that has generated no values.
+ * Wraps the engines so that more Helm jobs are identical, because the engines run identical jobs only once. It evens
+ * out two options that cannot change the manifests:
+ * - `listSnippets` only requests an extra field in the output, so it is always set.
+ * - `placeholders` replaces generated values, such as random passwords, with fixed ones. It is dropped if an earlier
+ *   render with the same files and settings generated no values.
  */
 export function withoutRepeatedCharts(engines: Engines): Engines {
   const deterministic = new Set<string>();

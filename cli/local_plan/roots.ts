@@ -27,13 +27,14 @@ import { contains, Repository } from "./entry_points/repository.ts";
 import type { Snapshots } from "./snapshots.ts";
 
 /**
- * One cluster's installation of Argo CD or Flux. `base` is unset if the change adds the installation, and `merged` if
- * the change removes it.
+ * One cluster's installation of Argo CD or Flux, with the settings for converting its objects to Releases. `base` has
+ * the settings for the base commit, and is unset if the change adds the installation. `merged` has those for the
+ * working tree, and is unset if the change removes it.
  */
 export interface LocalRoot {
   /**
-   * The root's name, which is a DNS label. It also names the cluster, except that `argocd` has the cluster
-   * `in-cluster`.
+   * The installation's name, which is a DNS label. It is also the name of its cluster, except that the installation
+   * `argocd` has the cluster `in-cluster`.
    */
   name: string;
   base?: ConvertSettings;
@@ -44,10 +45,11 @@ export interface FoundRoots {
   roots: LocalRoot[];
   appliers: Applier[];
   /**
-   * A message for each entry point that the change breaks. Argo CD would skip such a file, so no conversion reports it.
+   * A message for each entry point file that the change turns into invalid YAML which no longer mentions an
+   * Application. Argo CD would silently skip such a file, so no later step of the plan reports it.
    */
   failures: string[];
-  /** Notes for the report about what the search has assumed or left out. */
+  /** Notes for the report, about a target branch that was assumed or a cluster that tracks another branch. */
   notes: string[];
 }
 
@@ -55,14 +57,16 @@ export interface RootRequest {
   /** The values of `--entry`. Paths are relative to the root of the repository. */
   entries?: readonly string[] | undefined;
   /**
-   * The objects of `--with`. The values of their Secrets are masked before they are copied into the conversion
-   * settings.
+   * The objects in the files passed to `--with`. The values of Secrets are masked before the objects are copied into a
+   * `LocalRoot`.
    */
   objects?: readonly InputObject[] | undefined;
 }
 
 /**
- * Finds the installations that the change reaches, and builds their conversion settings for both sides.
+ * Finds the Argo CD and Flux installations in the repository, and builds the settings for converting each to Releases
+ * at the base commit and in the working tree. It leaves out an installation that `entries` does not select, or whose
+ * Flux tracks a branch other than the one that the change is merged into.
  * @throws UsageError if there is no entry point, or `entries` has an unknown one
  */
 export async function findRoots(
@@ -96,13 +100,14 @@ export async function findRoots(
   const roots = followed.map(({ tool, name, entryPoints, settings }): LocalRoot => {
     const sides = SIDES.flatMap((side) => {
       const first = entryPoints.flatMap(({ objects }) => objects[side] ?? []);
-      // If two objects have the same key, keep the first.
+      // Keep one object for each kind, namespace and name. An entry point's object wins over those in `settings`, and
+      // among those the last one wins.
       const unique = Map.groupBy([...first, ...settings[side]?.toReversed() ?? []], getObjectKey);
       const convert: ConvertSettings = {
         tool,
         cluster: { name: toClusterName(name) },
-        // Include the remotes' URLs even if the search saw no object use them, because a generator or a chart can
-        // produce them.
+        // Include the URLs of the Git remotes even if no manifest has them literally, because an ApplicationSet
+        // generator or a chart's template can produce them.
         urls: [...new Set([...urls, CLONE_URL, ...snapshots.urls])],
         revisions: [...revisions, CLONE_BRANCH],
         objects: [...unique.values()].map(([object]) => object!),
@@ -133,7 +138,8 @@ export async function findRoots(
 }
 
 /**
- * Returns the name of a root's cluster. For the root `argocd`, that is `in-cluster`, as Argo CD calls its own cluster.
+ * Returns the cluster name for an installation's name. They are equal, except that `argocd` gives `in-cluster`, as Argo
+ * CD calls its own cluster.
  */
 function toClusterName(root: string): string {
   return root === "argocd" ? "in-cluster" : root;
@@ -167,8 +173,8 @@ function select(all: readonly Installation[], entries: readonly string[]): Insta
 }
 
 /**
- * Masks the values of a Secret, except for the public keys of Argo CD's configuration. The object becomes part of a
- * Release's spec, which a report can show.
+ * Masks the values of a Secret, because the object becomes part of a Release's spec, which a report can show. In Argo
+ * CD's cluster and repository Secrets, it keeps the entries that are not credentials, such as `name` and `url`.
  */
 function withoutSecretValues(object: JsonObject): JsonObject {
   if (object.kind !== "Secret") return object;

@@ -20,8 +20,9 @@ export interface Snapshots extends AsyncDisposable, Omit<Comparison, "remote"> {
   /** The top folder of the working tree. */
   root: string;
   /**
-   * An in-memory store with both sides, to which further artifacts can be added. A file of the clone has its blob ID as
-   * its digest, and the size 0. Its `read` can throw an ArtifactError that names the fix.
+   * An in-memory store with the files of `base` and `merged`, to which downloads can be added. A file of the clone has
+   * its Git blob ID as its digest, and the size 0. Reading a file can throw an ArtifactError, whose message says which
+   * git command to run.
    */
   artifacts: ArtifactStore;
   base: ArtifactRef;
@@ -29,9 +30,15 @@ export interface Snapshots extends AsyncDisposable, Omit<Comparison, "remote"> {
   completeBase?: ArtifactRef;
   /** The files that `git add --all` would store. */
   merged: ArtifactRef;
-  /** The paths that are added, modified or removed, including the paths at which symlinks show those files. */
+  /**
+   * The paths that are added, modified or removed. If a symlink leads to such a file, the file's path through the
+   * symlink is listed too.
+   */
   changed: string[];
-  /** The URLs of the remotes, without credentials. Those of the main remote come first. */
+  /**
+   * The URLs of the Git remotes, without credentials. Those of the remote that `--base` names, or else `origin`, come
+   * first.
+   */
   urls: string[];
 }
 
@@ -43,12 +50,12 @@ export interface SnapshotOptions {
   signal: AbortSignal;
 }
 
-/** Matches the files that are searched for entry points. */
+/** Matches the files that are searched for Argo CD and Flux objects. */
 const MANIFEST = /\.(ya?ml|json)$/i;
 
 /**
- * Opens the base commit and the working tree of a clone as two artifacts.
- * @throws Error that names the `git fetch` or the flag that the clone needs
+ * Makes the files of a clone's base commit and working tree available to the planner, as `base` and `merged`.
+ * @throws Error if the clone lacks a commit or a file. The message says which `git fetch` to run or which flag to pass
  */
 export async function openSnapshots({ folder, base: named, signal }: SnapshotOptions): Promise<Snapshots> {
   const clone = await openClone(folder, signal);
@@ -68,8 +75,9 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
     .catch((error) => missing.size > 0 ? rejectPartialClone("the folders of the base") : Promise.reject(error));
   const changes = await readWorkingChanges(clone, files.objects, baseCommit);
   const written = [...changes.values().filter((entry) => !!entry)];
-  // Refuse a partial clone that lacks a manifest or a changed file. Otherwise an entry point would be overlooked, or
-  // the change would seem to repair an application.
+  // Refuse a partial clone that lacks the content of a manifest or of a changed file. Without a manifest, the plan
+  // could overlook applications. Without the old version of a changed file, an application would fail to render only at
+  // the base commit, so the change would seem to repair it.
   const lacked = missing.size > 0 &&
     [...before, ...written].find(({ id, path, read }) =>
       missing.has(id) && !read && (changes.has(path) || MANIFEST.test(path))
@@ -77,8 +85,8 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
   if (lacked) rejectPartialClone(`the content of "${lacked.path}"`);
 
   const artifacts = new MemoryArtifactStore((id) => files.read(id), 'run "git submodule update --init --recursive"');
-  // Most entries are on both sides, so they are built once and never hashed. Submodules are built for each side,
-  // because each has its own list of skipped submodules.
+  // Build the entries of unchanged files only once, and share them between the base commit and the working tree. Build
+  // submodules separately for the two, because each gets its own list of the submodules that are not checked out.
   const { common = [], own = [] } = Object.groupBy(
     before,
     ({ mode, path }) => mode === SUBMODULE || changes.has(path) ? "own" : "common",

@@ -1,4 +1,8 @@
-/** Gives a local plan its files: the two snapshots of the clone, and downloads for the affected applications. @module */
+/**
+ * Provides the source files for `convoy plan --local`. The user's clone is read from two snapshots, one without the
+ * change and one with it. Other sources are downloaded if an affected application needs them.
+ * @module
+ */
 import process from "node:process";
 import { type ArtifactEntry, type ArtifactRequest, SourceFailure } from "../../controllers/sources/common/mod.ts";
 import { toDependency } from "../../controllers/sources/dependencies/mod.ts";
@@ -40,7 +44,10 @@ import type { Snapshots } from "./snapshots.ts";
 import { UserCredentials } from "./user_credentials.ts";
 
 export interface LocalSourceOptions {
-  /** The GitRepositories and registries of the base, each with its `kind`. Their addresses get the user's credentials. */
+  /**
+   * The GitRepositories and registries as they are defined without the change, each with its `kind`. The user's
+   * credentials may be sent to their addresses.
+   */
   sources: readonly SourceObject[];
   /** The values of `--allow-host`. */
   allowedHosts: readonly string[];
@@ -54,15 +61,19 @@ interface LocalContext {
   catalog: SourceCatalog;
   downloads: Downloads;
   missingDependencies: MissingDependencyCache;
-  /** The GitRepository that the Plan names. */
+  /** The GitRepository whose change is being planned, as named in the Plan's `spec.source`. */
   planned: GitRepository | undefined;
-  /** The keys of the sources in which a Kustomize remote base points to the change's target branch. */
+  /**
+   * The keys of the GitRepositories in which a kustomization has a remote base (a Git URL) that points to the branch
+   * into which the change will be merged.
+   */
   dependents: Set<string>;
 }
 
 /**
- * Creates the sources of a local plan. The snapshots of the clone serve the GitRepository that the Plan names, and any
- * other that follows the clone's branch. All other sources are downloaded.
+ * Creates the object that provides the source files of a local plan. Files are read from the snapshots of the user's
+ * clone for the GitRepository whose change is being planned, and for any other GitRepository that follows the same
+ * repository and branch. All other sources are downloaded.
  */
 export function createLocalSources(snapshots: Snapshots, options: LocalSourceOptions): PlanSources {
   const { artifacts, base, merged, baseCommit, headCommit, urls } = snapshots;
@@ -85,7 +96,8 @@ export function createLocalSources(snapshots: Snapshots, options: LocalSourceOpt
       const planned = catalog.get(`GitRepository ${source.namespace ?? metadata.namespace}/${source.name}`) as
         | GitRepository
         | undefined;
-      // Do not trust the URL of the planned repository. If the clone has no remote, that URL may come from the change.
+      // Trust the addresses that are known without the change. Leave out the URL of the `planned` GitRepository: if the
+      // clone has no remote, that URL may come from the change, which is not trusted.
       policy.addFromBase(
         ...urls.map(toGitAddress),
         ...catalog.listAll().filter((one) => one !== planned).map(toSourceAddress),
@@ -188,8 +200,9 @@ function isCloneBranch({ snapshots: { urls, branches } }: LocalContext, url: str
 }
 
 /**
- * Whether a Release downloads the same files on both sides. It does, unless the change edits one of its sources, or it
- * has a remote base in the branch into which the change is merged.
+ * Whether a Release downloads the same files with and without the change. It does not if the change edits one of the
+ * Release's source objects, or if its kustomization has a remote base (a Git URL) that points to the branch into which
+ * the change will be merged.
  */
 async function keepsDownloads(
   ctx: LocalContext,

@@ -21,14 +21,14 @@ import type { Snapshots } from "./snapshots.ts";
 
 const MANIFEST = [/^apiVersion: *\S/m, /^kind: *\S/m, /^metadata:/m];
 /**
- * Matches the objects of Flux and Argo CD. They are skipped here, because the plan has a separate note for those that
- * no entry point reaches.
+ * Matches the objects of Flux and Argo CD. This module skips their files, because `reportCoverage` already reports the
+ * changed Flux and Argo CD objects that the plan does not check.
  */
 const TOOL_OBJECT = [/^apiVersion:.*\bfluxcd\./m, matchKinds("Application|ApplicationSet|AppProject")];
 
 /**
- * Returns a note that names the changed files which no application reads. A file counts as read if a render lists its
- * folder. Removed files are never named.
+ * Returns a note that names the changed files which no application reads. If rendering an application lists the
+ * contents of a folder, every file in that folder counts as read. Removed files are never named.
  */
 export async function listUnreadFiles(
   snapshots: Snapshots,
@@ -47,7 +47,8 @@ export async function listUnreadFiles(
   const markRead = (paths: readonly string[]): void => {
     unread = unread.filter((file) => !paths.some((path) => contains(path, file)));
   };
-  // A generated Application for a single file lists its whole folder, so mark only that file as read.
+  // An applier with a file as its `path` stands for `kubectl apply -f FILE`, so mark only that file as read. Its
+  // Release is skipped below, because rendering it lists the file's whole folder.
   const single = appliers.filter(({ path }) =>
     files.file(path) && !files.file(posix.join(getFolder(path), "Chart.yaml"))
   );

@@ -1,4 +1,4 @@
-/** Finds out from the hub which paths of a repository are rendered. @module */
+/** Asks Convoy's API server which paths of a repository its Releases render. @module */
 import {
   GIT_REPOSITORIES,
   type GitRepository,
@@ -18,20 +18,23 @@ export interface Reader {
   /** The directory that the Release renders. Unset if it reads only values files from the repository. */
   path: string | undefined;
   render: RenderSettings;
-  /** Whether it renders other Releases. */
+  /** Whether the Release's manifests contain other Releases. */
   isParent?: boolean;
 }
 
 export interface HubReaders {
   readers: Reader[];
-  /** The paths in ReleaseSets and in following roots, which may be globs or templates. New Releases can use them. */
+  /**
+   * The paths from which new Releases could be created. They may be globs or templates. They come from ReleaseSets, and
+   * from the Releases that convert an Argo CD or Flux repository (`spec.render.convert`).
+   */
   patterns: string[];
 }
 
 const PATH_FIELD = /^(path|directories|files|values?Files|components)$/;
 
 /**
- * Lists the paths of the repository that the hub's Releases render, and those that new Releases could use. If the user
+ * Lists the paths of the repository that existing Releases render, and those that new Releases could use. If the user
  * may not list the Releases, the result assumes that any directory may be rendered.
  */
 export async function listHubReaders(

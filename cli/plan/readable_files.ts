@@ -1,7 +1,8 @@
 /**
  * Selects the untracked files that `convoy plan` sends to the server, which are those that a render may read. For an
- * existing Release, the renderer says which files it reads. The Releases that a change creates are known only to the
- * server, so every directory and values file that a parent names is included too.
+ * existing Release, the renderer says which files it reads. Only the server knows which Releases the change will
+ * create. So the selection also includes every directory and values file that is named in a manifest of a Convoy, Argo
+ * CD or Flux application.
  * @module
  */
 import { posix } from "node:path";
@@ -59,8 +60,9 @@ export async function selectReadableFiles(
   }
 
   addNames(patterns.join("\n"));
-  // The parent applications and generators of Argo CD and Flux have no Release on the hub. So if a root follows one of
-  // these tools, search all tracked files for their definitions, not only the changed files.
+  // If a Release converts an Argo CD or Flux repository, search all tracked files for application definitions, not only
+  // the changed files. That tool's parent applications and generators have no Release of their own, so `readers` lacks
+  // the paths that they name.
   const parents = readers.some(({ render }) => render.convert) ? tracked : changed;
   parents.filter((path) => DATA_FILE.test(path) && definesApplications(path)).forEach(scan);
   for (const reader of queue.values()) {

@@ -66,7 +66,10 @@ export class WorkingTree {
     return unlessThrown(Error, () => readFileSync(join(this.root, path))) ?? Buffer.of();
   }
 
-  /** Returns the files that can affect the render, with the targets of links. Call it once for each reader. */
+  /**
+   * Returns the files that can affect the render of one Release, including the targets of symbolic links. Call it once
+   * for each Release.
+   */
   async listInputs({ path, render }: Reader): Promise<string[]> {
     const read = this.#read = new Set<string>();
     const named = this.#named = new Set<string>();

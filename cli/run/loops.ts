@@ -99,7 +99,8 @@ export async function startLoops(
     credentialPlugins,
   };
   const connectTargets = (informers: InformerFactory) => createTargets({ ...targetOptions, informers, metrics });
-  // These connections report no metrics, because a Cluster's metrics come only from the shard that owns it.
+  // `connectAll` connects to the Clusters of all shards. Its connections report no metrics, because a Cluster's metrics
+  // must come only from the shard that owns the Cluster.
   const connectAll = () => createTargets({ ...targetOptions, informers });
   const sharedTargets = options.sharded ? undefined : connectTargets(informers);
   const shards: ShardCaches[] = [];

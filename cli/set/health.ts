@@ -30,10 +30,11 @@ interface Problem {
 }
 
 /**
- * Returns why a wait for the steps cannot succeed yet: a Release is unhealthy, its new Pods have not stayed up long
- * enough, or a step waits for a Cluster that does not exist. Returns undefined if none of these applies.
- * @param steps the steps to check. By default, all steps are checked
- * @param revision if set, a Release that has moved on to a newer revision does not count
+ * Returns why a wait for the ReleaseSet's promotion steps cannot succeed yet: a Release is unhealthy, its new Pods have
+ * not stayed up long enough, or a step waits for a Cluster that does not exist. Returns undefined if none of these
+ * applies.
+ * @param steps the numbers of the steps to check, starting at 1. By default, all steps are checked
+ * @param revision if set, the Releases that have moved on to a newer revision are ignored
  */
 export async function checkSetHealth(
   client: KubeClient,
@@ -65,8 +66,8 @@ export async function checkSetHealth(
     });
   const worst = problems.find(({ hasFailed }) => hasFailed) ?? problems[0];
   if (!worst) {
-    // After a rollback, a step passes without waiting for the new Pods to stay up, so this check waits for them. It
-    // does not wait if the step's `soak` is shorter than the time for which Pods must stay up.
+    // Wait until the new Pods of each Release have stayed up, because after a rollback the ReleaseSet marks a step as
+    // passed without waiting for that. Skip a step whose `soak` is shorter than the time for which Pods must stay up.
     const settling = members?.find((release) => {
       const step = findReleaseStep(set, release);
       return release.status?.history?.at(-1)?.isSettling && isAnswerable(set, release) &&

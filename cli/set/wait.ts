@@ -58,7 +58,10 @@ export interface SetWaitOptions extends WaitContext, Pick<PollOptions, "timeoutM
   revision?: string | undefined;
   /** The commit by which the user has named a revision whose ID is given. */
   commit?: string | undefined;
-  /** If set, the wait also covers the clusters that the steps have passed without updating. */
+  /**
+   * If set, the wait also lasts until every cluster has the revision. A step of a ReleaseSet can pass without updating
+   * some of its clusters, such as unreachable ones.
+   */
   clusters?: ClusterWait | undefined;
 }
 
@@ -102,8 +105,8 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     deployed = await waitForMembers(client, result.set, relevant.filter(isReachedBySet), options, expected);
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
-    // Without the server's report for a commit, the only way to know whether a held or unreachable Release has the
-    // version is to check that Release.
+    // The ReleaseSet does not wait for Releases that are, for example, paused or unreachable. If the server has not
+    // reported which clusters lack the commit, check each such Release for the expected version.
     const skipped = relevant.filter((one) => deploysCommits(one) && !isReachedBySet(one));
     if (expected && options.clusters?.hasReport === false && skipped.length > 0) {
       await waitForMembers(client, result.set, skipped, options, expected);

@@ -54,8 +54,8 @@ export interface Deployer {
 export interface SwitchContext {
   clock: Clock;
   /**
-   * Manages the switch record in the Deployer's annotation. It formats the record, and tells whether the record on the
-   * cluster was written by this run.
+   * Manages the switch record, which is the annotation that marks the Deployer as stopped and says how to undo that. It
+   * formats the record, and tells whether this run of `convoy switch` wrote the record that is on the cluster.
    */
   lease: RecordLease;
   /** The Releases that replace the Deployer, each with the objects that it observes or manages. */
@@ -64,7 +64,7 @@ export interface SwitchContext {
   root?: Release | undefined;
   /** Titles of all Deployers of this cluster that the command acts on, including this one. */
   selected: ReadonlySet<string>;
-  /** Reads one of a Release's Renders. */
+  /** Reads the Render (a stored snapshot of a Release's rendered objects) that `renderRef` names. */
   readRender(release: Release, renderRef: string): Promise<RenderContent>;
   /** Connects to the Releases' target cluster. The core closes the connection. */
   connectToTarget(): Promise<KubeClient>;
@@ -99,7 +99,7 @@ export interface Step {
    * @param warn prints a warning, once for each text
    */
   advance(signal: AbortSignal, warn: (text: string) => void): Promise<StepProgress>;
-  /** Asks a Release to take over or to observe. It runs before `advance`. */
+  /** Sends the write that makes a Release start deploying, or go back to only observing. It runs before `advance`. */
   request?: Step["advance"];
   /** Whether this or an earlier run may have sent `request`. Once it is set, a failure no longer undoes any step. */
   isRequested?: boolean;

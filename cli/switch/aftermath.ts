@@ -1,4 +1,4 @@
-/** Says who deploys each application after a run has failed, and how to go on. @module */
+/** After `convoy switch` has failed, says which tool deploys each application and which command to run next. @module */
 import { type Deployer, formatDeployment, readDeployer } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { mapLimit } from "../../shared/base/runtime/mod.ts";
@@ -30,7 +30,7 @@ interface Finding {
 
 /**
  * Returns the lines that say which tool deploys each application after a failure, and which command to run next. It
- * reads the live objects, because a write can take effect although its request has failed.
+ * reads the live objects, because a write may have taken effect even if the client got an error for it.
  */
 export async function describeAftermath(
   attempts: Attempt[],
@@ -77,7 +77,8 @@ async function examine(unit: Unit, action: Action, isRequested: boolean, { api }
     const own = unit.deployers.flatMap(({ members }, i) => members.includes(member) ? states?.[i] ?? "Unreadable" : []);
     const answers = own.map((state) => readDeployer(current ?? release, { state }));
     const deployer = answers.find(({ type }) => type === "Neither") ?? answers[0]!;
-    // If the hub cannot be read, use the Release's spec from the plan, unless this run has asked to change that spec.
+    // If the Release could not be read again, use its spec from when the switch was planned. That spec is unreliable if
+    // this run may have changed it since, so the deploying tool is then unknown.
     const isKnown = current !== undefined || !isRequested;
     const mayFollow = isRequested && action !== "Back";
     return {

@@ -36,14 +36,14 @@ export class Attempt {
 
   constructor(readonly groups: Group[], private readonly options: RunOptions, private readonly showsProgress = false) {}
 
-  /** Whether a Release may have been asked to take over or to observe. */
+  /** Whether a write may have been sent that makes a Release start deploying, or go back to only observing. */
   get isRequested(): boolean {
     return this.groups.some(({ steps }) => steps.some(({ isRequested }) => isRequested));
   }
 
   /**
-   * Records which cluster runs the other tool. It also takes over the switch records of objects that an earlier run has
-   * stopped, so that their switch shows as in progress again.
+   * Records which cluster runs Argo CD or Flux. For each object that an earlier run of `convoy switch` has stopped, it
+   * also takes over the switch record (the annotation `SWITCH_RECORD`), so that the switch shows as in progress again.
    */
   async begin(): Promise<void> {
     const { api, interruption, timeoutMs } = this.options;
@@ -87,7 +87,10 @@ export class Attempt {
     step.isDone = true;
   }
 
-  /** Undoes the edits of the steps, unless a Release has been asked to change. Reports what it cannot undo. */
+  /**
+   * Undoes the edits of the started steps, and prints a warning for each step that it cannot undo. It does nothing if
+   * `isRequested` is true.
+   */
   async undo(): Promise<void> {
     if (this.isRequested) return;
     for (const [group, started] of [...this.#started].reverse()) {
@@ -103,8 +106,8 @@ export class Attempt {
   }
 
   /**
-   * Removes `until` from the switch records, to show that this run has ended. If the removal fails, `until` expires
-   * within a minute.
+   * Marks this run as ended, by removing the expiry time `until` from each object's switch annotation. If the removal
+   * fails, that time passes within a minute, with the same effect.
    */
   async end(): Promise<void> {
     this.stopRenewing();
@@ -123,8 +126,8 @@ export class Attempt {
   }
 
   /**
-   * Whether another client has changed `spec.observeOnly` of one of the group's Releases. If the hub cannot be read,
-   * the answer is no, so that the undo goes ahead and the other tool does not stay stopped.
+   * Whether another client has changed `spec.observeOnly` of one of the group's Releases. A Release that cannot be read
+   * counts as unchanged, so that the undo goes ahead and Argo CD or Flux does not stay stopped.
    */
   async #hasChanged({ unit }: Group): Promise<boolean> {
     const { client, clock } = this.options.api;

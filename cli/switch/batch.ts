@@ -1,6 +1,6 @@
 /**
- * Groups the applications of a root so that they switch with one write to the root. Each write makes Convoy convert and
- * apply the whole root again.
+ * Batches applications so that one write to their root Release switches them all. The root Release converts an Argo CD
+ * or Flux repository to Releases, and each write to it makes Convoy convert and apply all of them again.
  * @module
  */
 import type { Clock } from "../../shared/base/runtime/mod.ts";
@@ -20,7 +20,10 @@ export class Batch {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Runs `prepare`, and then waits until no other preparation is left, or a time limit has passed. */
+  /**
+   * Runs `prepare`, and then waits until the `prepare` functions of all concurrent calls have ended too. The wait ends
+   * earlier if no other `prepare` succeeds for `QUIET_MS`, and lasts at most `MAX_WAIT_MS`.
+   */
   async gather(prepare: () => Promise<void>): Promise<void> {
     this.#preparing++;
     let ready: Promise<void>;

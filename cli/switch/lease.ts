@@ -1,6 +1,7 @@
 /**
- * Renews the field `until` of an object's switch record while this run works on the object. Convoy then does not report
- * that neither tool deploys it.
+ * Shows that `convoy switch` is still working on an Argo CD or Flux object. The object's switch record (the annotation
+ * `SWITCH_RECORD`) has an expiry time, `until`, which this module keeps extending. Until that time, Convoy does not
+ * report that neither tool deploys the application.
  * @module
  */
 import { type Release, SWITCH_RECORD } from "../../shared/api/mod.ts";
@@ -29,7 +30,10 @@ export class RecordLease {
     private readonly deployer: { resource: Resource; object: KubeObject },
   ) {}
 
-  /** Returns the annotation for a record that is about to be written, and renews that record from now on. */
+  /**
+   * Returns the value that the caller should write to the annotation `SWITCH_RECORD`. It also starts to extend the
+   * expiry time `until` in that annotation periodically.
+   */
   formatRecord<T>(releases: { release: Release }[], restore: T): string {
     this.#schedule(RENEWAL_MS);
     const keys = releases.map(({ release }) => keyOf(release));
@@ -41,7 +45,7 @@ export class RecordLease {
     );
   }
 
-  /** Whether this run was the last to write the record. */
+  /** Whether this run of `convoy switch` was the last to write the annotation `SWITCH_RECORD` of `live`. */
   holds(live: KubeObject): boolean {
     return this.#issued.has(readRecord(live)?.until);
   }
@@ -50,7 +54,11 @@ export class RecordLease {
     return ignoreNotFound(this.client.get(this.deployer.resource, this.deployer.object.metadata, { signal }));
   }
 
-  /** Takes over the record of an earlier run. @throws StatusError Conflict */
+  /**
+   * If an earlier run of `convoy switch` has left a switch record on the object, writes a new expiry time into it and
+   * starts to extend that time periodically.
+   * @throws StatusError Conflict
+   */
   async acquire(signal: AbortSignal): Promise<void> {
     const live = readRecord(this.deployer.object) && await this.read(signal);
     if (!live || !readRecord(live)) return;
@@ -58,13 +66,16 @@ export class RecordLease {
     await this.#write(live, this.#createUntil(), signal);
   }
 
-  /** Lets `until` expire. */
+  /** Stops extending the switch record's expiry time, and leaves the record as it is. */
   stopRenewing(): void {
     this.#cancelRenewal?.();
     this.#cancelRenewal = undefined;
   }
 
-  /** Removes `until`. @throws StatusError Conflict */
+  /**
+   * Removes the expiry time from the switch record, unless another run has taken over the record.
+   * @throws StatusError Conflict
+   */
   async release(signal: AbortSignal): Promise<void> {
     this.stopRenewing();
     const live = this.#issued.size > 0 && await this.read(signal);

@@ -1,4 +1,8 @@
-/** Reads a Release's Render while commits keep replacing it. @module */
+/**
+ * Reads a Release's Render (the stored snapshot of its rendered objects), and retries if a new commit has just replaced
+ * that Render.
+ * @module
+ */
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { sleep } from "../../shared/base/runtime/mod.ts";
 import { hasReason } from "../../shared/kube/client/mod.ts";
@@ -6,8 +10,8 @@ import type { ApiConnection } from "../common/connect.ts";
 
 const MAX_ATTEMPTS = 5;
 /**
- * The base delay between attempts. A retry is needed because the controller deletes a Render just before the Release's
- * status names the next one.
+ * The base delay between attempts. A retry is needed because the controller deletes a replaced Render just before it
+ * writes the name of the new Render to the Release's status.
  */
 const RETRY_MS = 300;
 

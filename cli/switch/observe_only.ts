@@ -90,7 +90,8 @@ export async function planObserveOnly(
   const step: Step = needsWrite
     ? { description, request: toAdvance(() => write(false)), advance }
     : { description: `Wait for ${title}`, advance };
-  // An override that an earlier run has written also counts as a request, because it may be waiting for an approval.
+  // Count the request as sent if the ReleaseSet already has an override with this value of `observeOnly`. The Release
+  // may lack the value only because the ReleaseSet is waiting for an approval.
   step.isRequested = !needsWrite || (set !== undefined && findOverride(set, release) === observeOnly);
   return { notes, steps: [step] };
 }

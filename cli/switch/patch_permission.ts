@@ -1,4 +1,8 @@
-/** Checks that a Release may write the objects that it has compared without a dry run. @module */
+/**
+ * Checks, before a switch, that Convoy has permission to patch a Release's objects. Only objects whose drift check ran
+ * without a dry run need this check.
+ * @module
+ */
 import { mapLimit } from "../../shared/base/runtime/mod.ts";
 import { impersonation } from "../../shared/cluster/apply/mod.ts";
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";

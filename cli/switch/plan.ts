@@ -34,7 +34,10 @@ export interface Group {
   /** Unset if no object of another tool deploys the Releases' objects. */
   tool: string | undefined;
   toolObjects: string[];
-  /** The applications that the steps act on. It is unset if the steps change the root itself. */
+  /**
+   * The applications that the steps act on. It is unset if the steps change the root Release, which converts the Argo
+   * CD or Flux repository.
+   */
   unit?: Unit;
   steps: (Step & { isDone?: boolean })[];
   /** Changes in Git that are due after the steps. */
@@ -162,8 +165,8 @@ export async function createSwitchPlan(planner: Planner, selected: Release[], ac
 }
 
 /**
- * Whether an earlier run or the user has already asked Convoy to deploy the object or, if `deploys` is false, to
- * observe it.
+ * Whether an earlier run of `convoy switch`, or the user, has already asked Convoy to deploy the Argo CD or Flux object
+ * `title`. If `deploys` is false, it tests instead whether Convoy is asked to only observe that object.
  */
 function hasRequest({ root, members }: Unit, title: string, deploys: boolean): boolean {
   const settings = root?.spec.render.convert;

@@ -1,6 +1,6 @@
 /**
- * Refuses a switch on a read-only Cluster. After the Cluster gets write access, it waits until Convoy has compared the
- * applications with it.
+ * Refuses a switch on a read-only Cluster. If a Cluster has just been given write access, this module makes the switch
+ * wait until Convoy has compared each application with its live objects.
  * @module
  */
 import { type Cluster, clusterKey, CLUSTERS, getClusterRef, type Release } from "../../shared/api/mod.ts";
@@ -26,7 +26,11 @@ import type { SiteOptions } from "./sites.ts";
  */
 const STALLED_MS = 15_000;
 
-/** Returns one blocker for each read-only Cluster that the switch writes to. For a root, that is the tool's Cluster. */
+/**
+ * Returns one blocker for each read-only Cluster that the switch writes to. For a Release that converts an Argo CD or
+ * Flux repository, it checks the Cluster on which that tool runs, unless the user has passed a context or a kubeconfig
+ * for the tool.
+ */
 export async function listReadOnlyBlockers(
   hub: KubeClient,
   releases: readonly Release[],

@@ -13,7 +13,10 @@ export interface SwitchRecord<T> {
   releases: string[];
   /** The adapter's settings from before the switch, which `--back` restores. */
   restore: T;
-  /** Set if the object is an entry point: a root converts it, but no parent applies it, even if its labels name one. */
+  /**
+   * Set if Convoy converts the object as the top of its tree, such as the top Application of Argo CD. No parent applies
+   * such an object, even if its labels name one.
+   */
   isEntryPoint?: true | undefined;
   /** While this time is in the future, a command is working on the object. */
   until?: string | undefined;

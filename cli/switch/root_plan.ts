@@ -38,7 +38,10 @@ export interface RootPlan extends Plan {
   stages: Stage[];
   skipped: Skipped[];
   notes: string[];
-  /** The applications that an earlier run has switched, and of which at least one Release has never succeeded. */
+  /**
+   * The applications that an earlier run has switched to Convoy, but that have a Release which has never rolled out
+   * successfully.
+   */
   failed: string[];
   /** Whether the rest can only be planned after these stages. */
   isPartial: boolean;
@@ -286,7 +289,10 @@ function report(dropped: Planned): Pick<RootPlan, "skipped" | "gitChanges"> {
   return { skipped, gitChanges: [...new Set(gitChanges)] };
 }
 
-/** Returns the step that sets the root's `spec.render.convert.finished`, or removes it if `except` is undefined. */
+/**
+ * Returns the step that records `convoy switch --finish` in the root Release's `spec.render.convert.finished`. If
+ * `except` is undefined, the step removes that field instead.
+ */
 function recordFinish({ root, writer }: Context, except: string[] | undefined): Step {
   const field = "spec.render.convert.finished";
   return {
@@ -400,7 +406,7 @@ function hasFailed(release: Release): boolean {
   return !isObserving(release) && [Applied, RolloutSucceeded].some(({ current }) => current?.status === "False");
 }
 
-/** Whether the first rollout of each Release has a result. */
+/** Whether each of the application's Releases has either had a successful rollout or is failing now. */
 function hasSwitched({ members }: FollowedUnit): boolean {
   return members.every(({ release }) => hasFailed(release) || hasSucceeded(release));
 }

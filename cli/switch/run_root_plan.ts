@@ -9,21 +9,26 @@ import type { RootPlan, Stage, Task } from "./root_plan.ts";
 import { INTERRUPTION_WARNING } from "./run_plan.ts";
 
 /**
- * How many tasks run their steps at once, counted separately before and after the write to the root. Each running task
- * polls up to four times a second.
+ * How many tasks run their steps at once. A task has steps before and after it edits the root Release to switch its
+ * application, and each of these two phases has its own limit. Each running task polls up to four times a second.
  */
 const CONCURRENCY = 25;
 /**
- * How many applications `--back` works on at once. After the write to the root, no tool deploys an application until
- * its remaining steps run, so this limits how many are left waiting.
+ * How many applications `--back` works on at once. Once the root Release has been edited to stop Convoy from deploying
+ * an application, no tool deploys it until Argo CD or Flux is resumed. This limits the number of applications in that
+ * state.
  */
 const MAX_RETURNING = 100;
 
-/** Runs the stages of a following root's plan in order. @throws Error if a task fails */
+/**
+ * Runs the stages of the plan that switches the applications of one root Release, in order.
+ * @throws Error if a task fails
+ */
 export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<void> {
   const { stages, action, groups, isPartial } = plan;
   if (stages.length > 0) options.io.printError(INTERRUPTION_WARNING);
-  // `--finish` and its undo take effect for all objects with one write to the root, so all groups share one Attempt.
+  // For `--finish` and its undo, all groups share one Attempt, so they succeed or are undone together. That is because
+  // a single edit of the root Release takes effect for all objects.
   const whole = action === "Finish" || isPartial ? new Attempt(groups, options) : undefined;
   try {
     await whole?.begin();
@@ -39,8 +44,8 @@ export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<
     await whole?.end();
     throw error;
   }
-  // A partial plan is followed by a second plan, which continues with the stopped objects. So do not mark the run as
-  // ended.
+  // A partial plan only undoes `--finish`. The command then runs a second plan, which returns the stopped applications
+  // to Argo CD or Flux. So do not mark the run as ended yet.
   if (isPartial) whole?.stopRenewing();
   else await whole?.end();
 }
@@ -96,7 +101,8 @@ function getCommands({ root: key, action, isPartial }: RootPlan): Commands {
   const root = key.split("/")[1]!;
   if (action === "Finish") return { continue: `${root} --finish`, undo: () => `${root} --back` };
   if (isPartial) return { continue: `${root} --back`, undo: () => `${root} --finish` };
-  // Name the Releases if there are few, because an undo by the root's name would also revert the successful switches.
+  // If there are at most 10 Releases to undo, the suggested command names them. A command with the root Release's name
+  // would also revert the applications that have switched successfully.
   const select = (releases: string[]): string =>
     releases.length > 0 && releases.length <= 10 ? releases.join(" ") : root;
   return action === "Back"

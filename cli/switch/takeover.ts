@@ -40,8 +40,9 @@ import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 /** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
 const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
 /**
- * Matches a root's warning about a global setting of Argo CD. It excludes settings that apply to specific resource
- * kinds, such as health checks, because each affected Release has its own warning.
+ * Matches a warning about a global setting of Argo CD, as reported by the Release that converts the Argo CD repository.
+ * It does not match settings for specific resource kinds, such as health checks, because each affected Release has its
+ * own warning about those.
  */
 const GLOBAL_SETTING =
   /^ConfigMap \S+\/argocd-(cmd-params-)?cm\b(?!.*(health checks:|resource\.(customizations|(in|ex)clusions|compareoptions)))/;
@@ -51,7 +52,7 @@ export interface TakeoverOptions extends RootOptions {
   isResumed: boolean;
   /** Whether the object of a following root is suspended, so that a paused Release loses no update by replacing it. */
   isSuspended: boolean;
-  /** The root that converts the Release. */
+  /** The root Release that has generated this Release from an Argo CD or Flux object, if any. */
   root?: Release | undefined;
 }
 
@@ -295,8 +296,8 @@ async function findDifference(api: ApiConnection, release: Release, mayDiffer = 
       : hint;
     return `${title} differs from its cluster: ${inSync.message}. ${advice}`;
   }
-  // Compare only the inventory's objects. If there are none, compare a chart's crds/ too, because they are then the
-  // only evidence that the other tool has deployed the chart.
+  // Compare only the objects in the Release's inventory, which omits a chart's `crds/`. If the inventory is empty,
+  // compare those CRDs too, because they are the only evidence that Argo CD or Flux has deployed the chart.
   const options = { isInventoryOnly: !isEmpty, format: "text" } as const;
   const hub = await compareThroughHub(api.client, releasePath(namespace, name), { from: "live", to, ...options });
   const result = hub.result?.unknown === 0 ? hub.result : await tryOnCluster(api, release, async (cluster, signal) => {

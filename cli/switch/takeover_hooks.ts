@@ -1,4 +1,8 @@
-/** Describes the hooks that a takeover runs, for the plan of a switch. @module */
+/**
+ * Describes the hooks that a Release will run when it takes over an application from Argo CD or Flux. `convoy switch`
+ * shows the description in its plan.
+ * @module
+ */
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import type { PlannedHook } from "../../shared/cluster/diff/mod.ts";
 import { ignoreForbidden } from "../../shared/kube/client/mod.ts";

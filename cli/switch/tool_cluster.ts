@@ -1,4 +1,8 @@
-/** Records which cluster runs the other tool, so that a Release's status can report an unfinished switch. @module */
+/**
+ * Records on a Release which cluster runs Argo CD or Flux, so that the Release's status can report an unfinished
+ * `convoy switch`.
+ * @module
+ */
 import { RELEASES, TOOL_CLUSTER } from "../../shared/api/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { SWITCH_MANAGER } from "./record.ts";

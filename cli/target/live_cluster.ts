@@ -76,7 +76,8 @@ function createTarget(release: Release, clock: Clock, client: KubeClient, hub?: 
 async function readGrant(convoy: KubeClient, release: Release, cluster: Cluster): Promise<Grant | undefined> {
   const { namespace } = getClusterRef(release);
   const { items } = await convoy.list<Grant>(GRANTS, { namespace }).catch((error) => {
-    // A role that was written before Grants existed cannot list them. That is treated as having no Grants.
+    // If the user may not list Grants, continue as if there were none. An RBAC role that is older than the kind Grant
+    // lacks that permission.
     if (!hasReason(error, "Forbidden")) throw error;
     return { items: [] };
   });

@@ -17,11 +17,14 @@ const INTERVAL_MS = 2_000;
 const MAX_NAMES = 5;
 
 /**
- * Extends the wait for a ReleaseSet or a parent until every cluster that should get the revision has it. It can delay
- * that wait or make it fail, but never makes it succeed sooner.
+ * Extends the wait for a ReleaseSet, or for a Release that applies other Releases, until every cluster that should get
+ * the revision has it. It can delay that wait or make it fail, but never makes it succeed sooner.
  */
 export class ClusterWait {
-  /** Whether the last check could read a report of which clusters lack the revision. Only commits have one. */
+  /**
+   * Whether the last check could read the server's report of which clusters lack the revision. The server has such a
+   * report only if the revision is a Git commit.
+   */
   hasReport = false;
   #gaps: CommitGap[] = [];
   #validUntil = -Infinity;

@@ -133,8 +133,8 @@ export function describeSkipped(revision: string, title: string, { replacedBy }:
 export class FamilyWait {
   #last: { progress: Progress<Success>; validUntil: number } | undefined;
   /**
-   * Maps each application to the start time of the rollout whose new Pods have yet to stay up. It is set once the wait
-   * is pending only because of these Pods.
+   * Maps each application to the start time of its rollout whose new Pods have not stayed up long enough yet. `#judge`
+   * sets it once, when such Pods are all that the wait still needs, and then ignores later rollouts.
    */
   #settling: Map<string, string> | undefined;
   #wasOnlySettling = false;
@@ -161,9 +161,11 @@ export class FamilyWait {
   }
 
   /**
-   * Turns the rows into the progress of the wait. Without a revision, the rows cover every child, and in a busy fleet
-   * some child always has new Pods, so the wait might never end. Therefore, once two consecutive readings wait only for
-   * Pods to stay up, rollouts that start later are ignored.
+   * Computes the progress of the wait from `all`, the states of the applications under the parent Release.
+   *
+   * If no revision is awaited and two consecutive calls find that the wait needs only new Pods to stay up, rollouts
+   * that start later are ignored. Otherwise the wait might never end, because in a busy fleet some application always
+   * has new Pods.
    */
   #judge(all: readonly CommitRow[], { revision }: RevisionQuery): Progress<Success> {
     const awaited = this.#settling;

@@ -43,7 +43,7 @@ export async function waitForRollout(
     isSetMember?: boolean;
     /** Receives the revision whose rollout has the result, if the Release has gone on to a later commit. */
     onEarlierResult?(carriedBy: string | undefined): void;
-    /** Also waits for the clusters that the children of a parent have yet to update. */
+    /** If the Release applies other Releases or ReleaseSets, this also waits until their clusters have the revision. */
     clusters?: ClusterWait | undefined;
     /** Does not wait for the suppliers of values. */
     skipsValues?: boolean;
@@ -153,9 +153,11 @@ export async function waitForRollout(
 }
 
 /**
- * Returns the result of the awaited rollout if a later rollout started before the awaited one's Pods had stayed up.
- * This keeps frequent commits from prolonging the wait. Returns undefined if no later rollout has started, or if a
- * later rollout is a rollback. The caller then uses the Release's conditions.
+ * Returns the result of the awaited rollout, which is the last one in `before`, if `current` shows that a later rollout
+ * has replaced it. The wait then does not move on to the later rollout, so frequent commits cannot prolong it.
+ *
+ * Returns undefined if no later rollout has started, or if the awaited one succeeded and a later one is a rollback. The
+ * caller then uses the Release's conditions.
  */
 function judgeReplaced(before: Release, current: Release): Progress<Release> | undefined {
   const { history = [] } = current.status ?? {};

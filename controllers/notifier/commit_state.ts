@@ -308,8 +308,8 @@ function listMemberNames({ metadata, spec }: Release, set: ReleaseSet | undefine
 }
 
 /**
- * Whether the Release's set no longer selects it. Such a Release gets no further commits, whether the set keeps it or
- * is going to delete it.
+ * Whether the Release's ReleaseSet no longer selects the Release's cluster or item. Such a Release gets no further
+ * commits, regardless of whether the ReleaseSet keeps it or is going to delete it.
  */
 function isLeftBehind({ metadata }: Release, set: ReleaseSet | undefined): boolean {
   const { count, releases } = set?.status?.unmatched ?? {};

@@ -138,7 +138,8 @@ function advance(
     state.rollout = toSeconds(failed.startedAt);
   }
   const last = history.at(-1);
-  // With frequent commits, the last rollout is always still settling, so look for the newest one that has settled.
+  // Look for the newest successful rollout whose new Pods have stayed up long enough. The last rollout alone would not
+  // do: with frequent commits, its Pods are always too new (`isSettling`).
   const settled = history.findLast(({ result, isSettling, startedAt }) =>
     result === "Succeeded" && !isSettling && toSeconds(startedAt) > state.rollout
   );

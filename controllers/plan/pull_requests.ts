@@ -26,7 +26,10 @@ import { readReason } from "./status.ts";
 
 /** Annotation: a digest of the Releases and sets that read the repository when the Plan was created. */
 const KNOWN_READERS = "convoy.kumodo.io/plan-readers";
-/** Annotation: a digest of the Releases in {@link KNOWN_READERS} that could not be fetched or rendered. */
+/**
+ * Annotation: a digest of the Releases that read the repository, and that could not be fetched or rendered when the
+ * Plan was created.
+ */
 const KNOWN_FAILURES = "convoy.kumodo.io/plan-failures";
 /** Annotation: how many consecutive Plans before this one had a transient failure. */
 const RETRIES = "convoy.kumodo.io/plan-retries";
@@ -121,8 +124,8 @@ function scheduleRenewal(plan: Plan, { base, readers, failures }: Basis, now: nu
   const { metadata, status } = plan;
   if (!status?.completionTime) return NEVER;
   const hasNewBase = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[PLAN_BASE];
-  // A Plan is not retried when an application is broken. But the application can be repaired outside Git, for example
-  // by creating a Secret, so plan again when the set of failing Releases changes.
+  // Plan again when the set of failing Releases changes, because a broken application can be repaired outside Git, for
+  // example by creating a Secret. The timed retries do not cover this, because they are only for transient failures.
   const mayBeRepaired = status.verdict === "Unavailable" && !isTransient(plan) &&
     failures !== metadata.annotations?.[KNOWN_FAILURES];
   const hasMoved = hasNewBase || mayBeRepaired || readers !== metadata.annotations?.[KNOWN_READERS];

@@ -1,8 +1,11 @@
 /**
- * Migrates a following root that version 0.5.0 created. That version stored the entry point's values that are not in
- * Git in the root's spec, where plans and users with the role `view` can see them. This module moves them to a Secret.
- * If the root is itself applied from a manifest, its spec is left alone, and an annotation records the references to
- * the Secret.
+ * Moves possibly secret values out of the spec of a root Release that version 0.5.0 created.
+ *
+ * A root, here, is the Release that converts an Argo CD or Flux repository to other Releases. Its spec has a copy of
+ * the entry point: the manifest that a user applies by hand to start Argo CD or Flux, such as the top Application.
+ * Version 0.5.0 left the entry point's values in that copy even if they were not in Git, so plans and users with the
+ * role `view` could read them. This module moves them to a Secret, and puts references to the Secret in their place. If
+ * the root is itself applied from a manifest, its spec is left alone, and an annotation records the references.
  * @module
  */
 import { Buffer } from "node:buffer";
@@ -36,18 +39,20 @@ import { createEngines, listArtifact } from "../../shared/render/pipeline/mod.ts
 import type { ReconcileContext } from "./context.ts";
 
 /**
- * Marks a root whose values were already moved. If an unknown tool then restores the spec, the controller does not move
- * them again, so the two do not fight.
+ * Annotation: the values in this Release's spec were already moved to a Secret. If an unknown tool then restores the
+ * old spec, the controller does not move them again, so that it and the tool do not keep overwriting each other.
  */
 const MOVED = "convoy.kumodo.io/entry-values-moved";
 /**
- * Matches the field managers of tools that apply the root from a manifest. That manifest then contains the values too.
+ * Matches the field managers of tools that apply the root Release from a manifest. That manifest has the values too, so
+ * the tool would restore them if they were removed from the spec.
  */
 const APPLIER = /^(argocd-|kustomize-controller|helm|kubectl-client-side-apply)/;
 
 export class EntryValueMigration {
   /**
-   * For each root's key, a digest of the inputs of the last attempt that changed nothing, so that it is not repeated.
+   * By Release key, a digest of the inputs of the last migration attempt that changed nothing. An attempt with the same
+   * inputs is skipped.
    */
   readonly #checked = new Map<string, string>();
 
@@ -56,8 +61,9 @@ export class EntryValueMigration {
   }
 
   /**
-   * Migrates the Release if it is a root that needs it. A failure does not fail the reconcile.
-   * @returns the delay in ms before another attempt, or 1 if the root was updated
+   * Moves the values in the Release's spec to a Secret, if it needs that migration. A failure does not fail the
+   * reconcile.
+   * @returns the delay in ms before the next reconcile, if one is needed. It is 1 if the Release was updated
    */
   async run(ctx: ReconcileContext): Promise<number | undefined> {
     const { release, events } = ctx;
@@ -78,14 +84,15 @@ export class EntryValueMigration {
     const forCommit = forSpec + source.artifact.digest;
     if ([forSpec, forCommit].includes(this.#checked.get(key) ?? "")) return undefined;
     try {
-      // The Secret's name depends on the salt. Use the same salt in each attempt, so that a failed one leaves no extra
-      // Secret.
+      // Use the same salt in each attempt. The Secret's name depends on the salt, so a retry would otherwise create a
+      // second Secret and leave the first one behind.
       const salt = keepsSpec ? recorded?.salt ?? sha256(`salt ${release.metadata.uid}`) : undefined;
       const extracted = hasReferences && !keepsSpec
         ? { settings, values: {}, readable: [] }
         : await extract(ctx, settings, source, salt);
       const hasChanged = extracted && await (salt ? record(ctx, extracted, digest, salt) : move(ctx, extracted));
-      // Do not remember a successful attempt: a manifest can restore the old root, which must then be migrated again.
+      // Do not remember a successful attempt. Someone can reapply the Release's old manifest, which must then be
+      // migrated again.
       if (hasChanged) this.#checked.delete(key);
       else this.#checked.set(key, extracted ? forSpec : forCommit);
       for (const place of extracted?.readable ?? []) {
@@ -117,8 +124,9 @@ function isApplied(root: Release): boolean {
 }
 
 /**
- * Separates the entry point's values from the conversion settings. Returns undefined while an application that was
- * switched to Convoy cannot be converted, because it is then unknown which values that application uses.
+ * Splits the conversion settings into the values to store in a Secret, and settings that refer to those values. Returns
+ * undefined while an application that Convoy has taken over with `convoy switch` cannot be converted, because it is
+ * then unknown which values that application uses.
  */
 async function extract(
   ctx: ReconcileContext,
@@ -157,7 +165,11 @@ async function extract(
   return deploying.size === 0 || deploying.isSubsetOf(listDeploying(await convert(settings))) ? extracted : undefined;
 }
 
-/** Replaces the values in the spec with references. Returns whether the root has changed. @throws StatusError */
+/**
+ * Stores the values in a Secret, and replaces them in the Release's spec with references to that Secret. Returns
+ * whether the Release has changed.
+ * @throws StatusError
+ */
 async function move(ctx: ReconcileContext, { settings, values }: EntryValues): Promise<boolean> {
   const { metadata, spec } = ctx.release;
   if (equalJson(settings, spec.render.convert)) return await removeRecord(ctx);
@@ -167,8 +179,8 @@ async function move(ctx: ReconcileContext, { settings, values }: EntryValues): P
 }
 
 /**
- * Stores the values in a Secret, and records the references to it in an annotation, without changing the spec. Returns
- * whether the root has changed.
+ * Stores the values in a Secret, and records the references to it in an annotation of the Release, without changing the
+ * spec. Returns whether the Release has changed.
  * @throws StatusError
  */
 async function record(
@@ -205,13 +217,14 @@ async function createSecret(ctx: ReconcileContext, name: string, values: EntryVa
     const { data = {} } = await client.get<Secret>(SECRETS, metadata, { signal });
     if (entries.some(([key, value]) => data[key] !== value)) throw error;
   });
-  // Check that the root's ServiceAccount may read the Secret. Otherwise it cannot apply a Release that refers to it.
+  // Check that this Release's ServiceAccount may read the Secret. Without that permission, it could not apply the
+  // converted Releases that refer to the Secret.
   await (await getTarget(ctx)).client.get(SECRETS, metadata, { signal });
 }
 
 /**
- * Adds annotations to the root, and applies `changes` to its conversion settings. It drops an earlier
- * `ENTRY_REFERENCES` annotation. Writes nothing if the entry point has changed since the reconcile read the root.
+ * Adds annotations to the Release, and applies `changes` to its `spec.render.convert`. It drops an earlier
+ * `ENTRY_REFERENCES` annotation. Writes nothing if `convert.objects` has changed since the reconcile read the Release.
  */
 async function updateRoot(
   { release, client, signal, writer }: ReconcileContext,
@@ -219,7 +232,7 @@ async function updateRoot(
   changes?: Pick<ConvertSettings, "objects" | "computed">,
 ): Promise<void> {
   const live = await client.get<Release>(RELEASES, release.metadata, { signal });
-  // Start from the live settings, because `convoy switch` may have changed some of them meanwhile.
+  // Use the settings that were just read, because `convoy switch` may have edited them since the reconcile began.
   const { convert } = live.spec.render;
   if (!convert || !equalJson(convert.objects as JsonValue, release.spec.render.convert!.objects as JsonValue)) return;
   const { [ENTRY_REFERENCES]: _, ...annotations } = live.metadata.annotations ?? {};

@@ -27,7 +27,7 @@ export type NextContext = CandidateContext & Uses<"client" | "inventory" | "writ
 export interface NextRender extends Pick<Outcome, "next" | "sourceRender"> {
   /** When to try again if the Render waits for a parent, in ms. No event reports the progress of one in another shard. */
   parentPollMs?: number | undefined;
-  /** The versions of the ConfigMaps and Secrets from which `sourceRender` was rendered. */
+  /** The versions of the ConfigMaps and Secrets that were read to render the source's current revision. */
   read?: ReferenceVersions | undefined;
 }
 

@@ -64,7 +64,8 @@ export class ReleaseReconciler {
     const writer = { ...this.deps.writer, signal };
     const ctx = await load({ ...this.deps, writer }, this.#caches, cached, signal);
     if (!ctx) return RELIST_POLL_MS;
-    // Move the entry point's values to a Secret before rendering, which would copy them to the root's Releases.
+    // If this Release converts an Argo CD or Flux repository, first move any possibly secret values from its spec to a
+    // Secret. Rendering would otherwise copy them into the Releases that it generates.
     const entryValuesRetry = await this.#entryValues.run(ctx);
     if (entryValuesRetry === 1) return 1;
     const deletionPoll = await reviewPostponedDeletion(ctx);

@@ -85,8 +85,9 @@ export function splitRenders(
 }
 
 /**
- * Deletes the Renders beyond the retention policy, except those that inventory entries or the Release's set refer to, and
- * those with the last copy of a generated value.
+ * Deletes the Renders (stored copies of rendered manifests) that the Release's retention policy no longer keeps. An
+ * expired Render stays if the Release's inventory or its ReleaseSet refers to it, or if it has a generated Secret
+ * value, such as a chart's random password, that no later Render has.
  *
  * @returns the new `status.renders`; the same array if nothing was deleted
  */

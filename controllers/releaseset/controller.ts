@@ -40,8 +40,8 @@ const PREVIEW_DELAY_MS = 1_000;
 const UNAFFECTED_DELAY_MS = 1_000;
 
 /**
- * The queue key whose reconcile deletes the unused shared Git snapshots. It cannot collide with the key of a set, which
- * always includes a namespace.
+ * The queue key whose reconcile deletes the shared Git snapshots that no ReleaseSet uses. A snapshot is a copy of a
+ * GitRepository that is fixed at one commit. This key cannot collide with a ReleaseSet's, which includes a namespace.
  */
 const SNAPSHOTS_KEY = "snapshots";
 
@@ -130,8 +130,8 @@ function addEventHandlers(
     if (key) enqueue.addAfter(key, CLEANUP_DELAY_MS);
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };
-  // When a set updates one of its Releases, the resulting event triggers no reconcile. That reconcile would only report
-  // that the update has started, and the update has often finished by the set's next poll.
+  // Do not reconcile a ReleaseSet for the event that its own update of a Release causes. That reconcile would only
+  // report that the update has started, and the update has often finished by the next periodic reconcile.
   const isOwnWrite = (release: Release): boolean =>
     findOwningSets(sets, release).some((set) => reconciler.takeOwnWrite(set, release));
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
@@ -144,11 +144,12 @@ function addEventHandlers(
     }
     if (isOnlyCommit && hasSameCommit(old, repository)) return;
     if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
-      // Only the sets that own or share this snapshot are enqueued. Any other set that names it notices the change at
-      // its next poll.
+      // This GitRepository is a snapshot: a copy that a ReleaseSet has fixed at one commit. Enqueue only the sets that
+      // own or share it. A set whose template refers to it by name notices the change in its next periodic reconcile.
       const owner = repository.metadata.annotations[SNAPSHOT_OWNER] ?? findOwningSets(sets, repository).map(keyOf)[0];
-      // A snapshot without a status enqueues nothing, because a set polls while it waits for the first fetch. Once the
-      // snapshot has a status, its sets get priority, so that their Releases need not wait for other sets' snapshots.
+      // Enqueue nothing until the snapshot has a status, because the sets already poll while they wait for its first
+      // fetch. After that, enqueue them with priority, so that they update their Releases before other sets in the
+      // queue create more snapshots.
       const isShared = isSharedSnapshot(repository);
       const users = isShared ? reconciler.snapshots.listUsers(repository) : [owner ?? []].flat();
       for (const key of repository.status ? users : []) enqueue.add(key, true);

@@ -61,7 +61,8 @@ export class Fleet {
     this.#clusters ??= new Map(this.input.clusters.map(({ object }) => [object.metadata.name, object]));
     const contents = new Map<string, string[]>();
     const selected = this.#clusters.get(cluster);
-    // A Release that has lost its Grant stays a member, but the set may not read its Cluster.
+    // The Cluster is missing if the Grant that let the set use it was revoked. The Release still belongs to the set,
+    // but its spec cannot be computed without the Cluster.
     if (!selected) return contents;
     for (const [id, revision] of this.revisions) {
       const { content } = revision.resolveCluster(selected).find((one) => one.item === item) ?? {};

@@ -82,7 +82,10 @@ export function listSharedSnapshots(repositories: Informer<GitRepository>): GitR
   return repositories.byIndex(BY_LABEL, SHARED);
 }
 
-/** Lists the snapshots that belong to this set alone, in any namespace. */
+/**
+ * Lists the Git snapshots (copies of a GitRepository that are fixed at one commit) that belong to this ReleaseSet
+ * alone, in any namespace.
+ */
 export function listSnapshots(repositories: Informer<GitRepository>, set: ReleaseSet): GitRepository[] {
   const { namespace, name } = set.metadata;
   return [
@@ -92,8 +95,8 @@ export function listSnapshots(repositories: Informer<GitRepository>, set: Releas
 }
 
 /**
- * Lists the Git snapshots that a deleted set has left behind. Those in the set's own namespace are included only once
- * none of its Releases exists.
+ * Lists the Git snapshots that a deleted ReleaseSet has left behind. Those in the set's own namespace are included only
+ * after all of the set's Releases have been deleted.
  */
 export function listAbandonedSnapshots(
   { repositories, releases }: { repositories: Informer<GitRepository>; releases: Informer<Release> },

@@ -118,8 +118,8 @@ export async function annotateRelease(
 }
 
 /**
- * Annotates a GitRepository to request a fetch that a rollback waits for. Does nothing if the GitRepository was
- * deleted.
+ * Annotates a GitRepository so that it is fetched with priority, because a ReleaseSet needs its files to continue a
+ * rollback. Does nothing if the GitRepository was deleted.
  */
 export async function requestRollbackFetch(
   client: KubeClient,

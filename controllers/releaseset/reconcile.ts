@@ -23,7 +23,10 @@ import { deleteAbandonedReferences } from "./sources/reference_store.ts";
 import { SharedSnapshots } from "./sources/shared_snapshots.ts";
 import { waitingStatus } from "./status.ts";
 
-/** The requeue delay while updates run. Release status changes trigger no reconcile, so the controller polls its cache. */
+/**
+ * The requeue delay of a *busy* ReleaseSet, one with work in progress, such as a rollout. A change of a Release's
+ * status triggers no reconcile of its set, so a busy set polls the informer cache.
+ */
 const BUSY_MS = 1_000;
 /** Many busy sets poll less often, because their polls would slow down the rollouts that they wait for. */
 const MS_PER_BUSY_SET = 20;
@@ -83,8 +86,8 @@ export class ReleaseSetReconciler {
   }
 
   /**
-   * Whether an informer event of a Release only reports the set's own update of it. Such an event needs no reconcile,
-   * because the set is busy and polls soon.
+   * Whether an informer event only reports an update that the ReleaseSet itself has made to the Release. Such an event
+   * needs no reconcile, because a set that has just updated a Release is requeued soon anyway.
    */
   takeOwnWrite(set: ReleaseSet, release: Release): boolean {
     return this.#caches.peek(keyOf(set))?.writer.takeOwnWrite(release) ?? false;
@@ -111,8 +114,8 @@ export class ReleaseSetReconciler {
   }
 
   /**
-   * Cleans up the caches, checks, Git snapshots and stored references of a deleted set. Its Releases stay, unless a
-   * parent has pruned the set, in which case the parent deletes them too.
+   * Cleans up after a deleted ReleaseSet: its caches, running checks, Git snapshots, and stored copies of ConfigMap and
+   * Secret data. Its Releases are not deleted here. If a parent Release has pruned the set, that parent deletes them.
    */
   async #forget(key: string, signal: AbortSignal): Promise<Action> {
     const { client, checks } = this.deps;

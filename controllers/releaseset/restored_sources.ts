@@ -1,6 +1,6 @@
 /**
- * Makes a set that was restored from a backup wait until its Git snapshots are fetched again, because they have lost
- * their artifacts.
+ * Makes a ReleaseSet that was restored from a backup wait until its Git snapshots have been fetched again. A snapshot
+ * is a copy of a GitRepository that is fixed at one commit, and a restored one no longer has its fetched files.
  * @module
  */
 import { FETCH_REQUESTED_AT, ROLLBACK_FETCH } from "../../shared/api/mod.ts";
@@ -14,7 +14,9 @@ import { findSharedSnapshots } from "./sources/shared_snapshots.ts";
 /**
  * Returns whether a restored set must wait, because the fetch of one of its Git snapshots has no result yet. Without
  * the wait, the set would replace that snapshot, which starts a rollout.
- * If the set has an unfinished rollback, this also requests its fetches, so that they run before those of other sets.
+ *
+ * If the set has an unfinished rollback, this also requests that its GitRepositories and snapshots are fetched before
+ * those of other sets.
  */
 export async function awaitSnapshots(
   { client, repositories }: Pick<SetDeps, "client" | "repositories">,

@@ -80,12 +80,13 @@ function predictPods(
   live: Workload | undefined,
   { paths, managers }: ReturnType<typeof resolveIgnoreRules>,
 ): boolean {
-  // Only the cluster can tell whether a DaemonSet selects a node.
+  // Without a replica count, the workload is predicted to have Pods if it has some now. A new DaemonSet is predicted to
+  // have none, because only the cluster can tell whether it selects any node.
   if (typeof replicas !== "number") return live?.hasPods ?? kind !== "DaemonSet";
   if (!live) return replicas > 0;
   if (mayIdle || covers(advance(advance(paths, { key: "spec" }), { key: "replicas" }))) return live.hasPods;
-  // An ignored field manager, or an autoscaler outside the Render, may keep its own replica count. Only the live object
-  // shows whether it does.
+  // Even with `replicas: 0`, a workload that has Pods now may keep them if something else sets its replica count: a
+  // field manager in the ignore rules, or an autoscaler that is not among the rendered objects.
   const mayKeepCount = managers.length > 0 || (live.isScaled === true && mayIdle === undefined);
   return replicas > 0 || (mayKeepCount && live.hasPods);
 }

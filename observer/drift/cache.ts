@@ -16,13 +16,13 @@ export type DriftResult =
     /** Why the cluster rejects the manifest, if another tool deploys it. The inventory does not store it. */
     rejection?: string;
     /**
-     * The API server's warnings about the unknown fields that it drops from a converted manifest. The inventory does
-     * not store them.
+     * The API server's warnings about unknown fields that it drops from the manifest, for a Release that was converted
+     * from Argo CD or Flux. They are not stored in the ReleaseInventory.
      */
     dropped?: string[];
     /**
-     * The images and the chart label of the live object, if the Release only observes it. They are not redacted, and
-     * the inventory does not store them.
+     * The images and the `helm.sh/chart` label of the live object, if the Release has `spec.observeOnly`. Secret values
+     * in them are not redacted yet. They are not stored in the ReleaseInventory.
      */
     version?: LiveVersion;
   };
@@ -75,7 +75,10 @@ export class DriftCache extends ReleaseCache {
    * so without this record the same drift would cause another event afterwards.
    */
   readonly reported = new Map<string, StoredDrift>();
-  /** The objects that were removed from an observed application, by entry ID. The times are monotonic. */
+  /**
+   * For a Release that only observes an Argo CD or Flux application: the objects that were removed from its manifests
+   * and may still exist on the cluster, by inventory entry ID. The times are from the monotonic clock.
+   */
   readonly removed = new Map<string, { since: number; dueAt: number; exists?: boolean }>();
   /** The monotonic time until which results stored by a previous process are trusted without a new check. */
   trustStoredUntil: number | undefined;

@@ -29,7 +29,10 @@ async function run(ctx: RoleContext): Promise<void> {
   await Promise.all(loops);
 }
 
-/** Enqueues a Release when its unpruned objects change, or when its Cluster gains or loses write access. */
+/**
+ * Enqueues a Release when Argo CD's list of its objects that await a prune (`status.toolObject.unpruned`) changes, or
+ * when its Cluster gains or loses write access.
+ */
 function watchInputs({ informers }: RoleContext, enqueue: (key: string) => void): () => void {
   const releases = informers.for<Release>(RELEASES);
   const removers = [

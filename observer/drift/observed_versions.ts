@@ -1,4 +1,8 @@
-/** Finds the chart and the images that another tool has deployed, for `status.versions.observed`. @module */
+/**
+ * Finds the chart and the images that Argo CD, Flux or another tool has deployed for a Release with `spec.observeOnly`.
+ * The result goes into `status.versions.observed`.
+ * @module
+ */
 import type { ObservedVersions, Release, ReleaseVersion } from "../../shared/api/mod.ts";
 import { listImages } from "../../shared/api/preview/mod.ts";
 import { parseChart } from "../../shared/api/state/mod.ts";
@@ -29,7 +33,8 @@ export function readLiveVersion(live: Unstructured, manifest: Unstructured, fiel
 
 /**
  * Returns the chart and the images that are running, and also the desired ones if they differ.
- * @param checked the drift results that this process has computed for all objects of the Render in `status.next`
+ * @param checked a drift result for every object of the Render that `status.next` names. The results must come from
+ * this process, because stored ones lack the live images
  */
 export function describeObservedVersions(
   release: Release,
@@ -50,8 +55,9 @@ export function describeObservedVersions(
   const redact = isSecret
     ? createRedactor({ hasSecretInputs: false, objects })
     : createRenderRedactor(release, [render]);
-  // If the Render has Secret inputs, a live tag that is not in the Render may be secret too. Show it only if that
-  // image's tag is public in the Render and is not redacted in the previous status.
+  // If the manifests were rendered with values from Secrets, a live image tag that is not in them may also come from a
+  // Secret. Show such a tag only if the tag of the same image is redacted neither in the rendered manifests nor in the
+  // previous status.
   const hasPublicTag = (image: string): boolean => {
     const isPeer = (one: string): boolean => getName(one) === getName(image);
     const inGit = describePublicImages(rendered.filter(isPeer), ofRender).images;
@@ -87,7 +93,10 @@ function hasSecretTag(shown: string): boolean {
   return shown.endsWith(REDACTED) || getTag(shown).includes(REDACTED);
 }
 
-/** Returns the installed chart of an application that differs from its Render, or undefined if it is unknown. */
+/**
+ * Returns the name and version of the installed chart, or undefined if they are unknown. It is used when the live
+ * objects are not all in sync, so the desired chart may not be the installed one.
+ */
 function findLiveChart(
   found: readonly LiveVersion[],
   desired: ReleaseVersion["chart"],

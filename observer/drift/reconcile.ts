@@ -118,13 +118,14 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
     const { writer, clock, events } = this.deps;
     const rejection = readRejection(release, checked);
     const verdict = rejection.condition ?? computeInSyncCondition(release, checked, clock.now());
-    // `opinion` says whether Argo CD or Flux reports the revision as synced. The message about a rejected manifest
-    // already names its commit, so append the opinion to that message only if the tool reports the Render as synced.
+    // `opinion` is a sentence that says whether Argo CD or Flux reports the revision as synced. If the cluster rejects
+    // a manifest, append it only if it says "synced". Otherwise it would mostly name the commit, which the message
+    // about the rejection already does.
     if (opinion && (!rejection.condition || cache.syncedRender === release.status?.next?.renderRef)) {
       verdict.message += `. ${opinion}`;
     }
-    // Omit objects that are in the Render. The tool may list such an object as unpruned only because it has not yet
-    // fetched the commit that adds the object again.
+    // Of the objects that Argo CD lists as awaiting a prune, ignore those that are in the rendered manifests. Argo CD
+    // may not yet have fetched the commit that adds them again.
     const reported = release.status?.toolObject?.unpruned
       ?.filter((name) => checked.every(({ entry }) => formatEntry(entry) !== name));
     const unpruned = [...new Set([...removed?.existing.map(formatEntry) ?? [], ...reported ?? []])];

@@ -1,4 +1,8 @@
-/** Finds the objects that a commit has removed from an observed application, and that the other tool has not deleted. @module */
+/**
+ * For a Release that only observes an Argo CD or Flux application, finds the *removed objects*: those that a commit has
+ * removed from the manifests, but that Argo CD or Flux has not deleted from the cluster.
+ * @module
+ */
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import { formatEntry, isObservedApplication } from "../../shared/api/state/mod.ts";
 import { getItems } from "../../shared/base/json_fields/mod.ts";
@@ -10,14 +14,19 @@ import { DiscoveryError, StatusError, type Unstructured } from "../../shared/kub
 import { entryId, type EntryKey, entryKey, monitoredEntries } from "../../shared/status/inventory/mod.ts";
 import type { DriftCache } from "./cache.ts";
 
-/** The most removed objects to track for one Release. Without pruning, generated ConfigMaps pile up. */
+/**
+ * The most removed objects to track for one Release. It needs a limit, because the ConfigMaps of a Kustomize generator
+ * pile up if Argo CD or Flux does not prune.
+ */
 const MAX_OBJECTS = 100;
 const MAX_CONCURRENT_READS = 4;
 const MIN_RECHECK_MS = 5_000;
 const MAX_RECHECK_MS = 300_000;
 
 export interface RemovedObjects {
-  /** The entries to keep in the inventory, which include those that could not be read. */
+  /**
+   * The removed objects to keep in the Release's inventory: those that still exist, and those that could not be read.
+   */
   kept: EntryKey[];
   existing: EntryKey[];
   /** The requeue delay in milliseconds. No watch covers these objects. */
@@ -34,8 +43,9 @@ export function listUnprunedByTool(object: Unstructured): string[] {
 }
 
 /**
- * Returns the inventory entries of the objects that were removed from an observed application. They are no longer
- * monitored, and stay in the inventory only because they have a drift result.
+ * Returns the inventory entries of the objects that were removed from the manifests, if the Release only observes an
+ * Argo CD or Flux application. These entries are no longer checked for drift or health, and stay in the inventory only
+ * because they still have a `drift` field.
  */
 export function listRemovedEntries(release: Release, inventory: ReleaseInventory | undefined): EntryKey[] {
   if (!isObservedApplication(release)) return [];
@@ -45,7 +55,7 @@ export function listRemovedEntries(release: Release, inventory: ReleaseInventory
 }
 
 /**
- * Checks which of the objects that were removed from an observed application still exist on the cluster.
+ * Checks which of the objects from {@link listRemovedEntries} still exist on the cluster.
  * @param now the monotonic time
  */
 export async function checkRemovedObjects(

@@ -25,8 +25,8 @@ type ToolProgress = "Synced" | "Behind" | "Unknown";
 const GENERATOR_LAG_MS = 300_000;
 
 /**
- * Returns a message that explains why the objects differ from the Render although the tool reports its revision as
- * synced.
+ * Returns the message for a Release whose live objects differ from Convoy's rendered manifests, although Argo CD or
+ * Flux reports the same revision as synced. The message names the likely cause.
  */
 export function explainDifference({ spec }: Release, checked: readonly EntryDrift[]): string {
   const { tool, kind, namespace, name } = spec.convertedFrom!;
@@ -39,8 +39,8 @@ export function explainDifference({ spec }: Release, checked: readonly EntryDrif
 }
 
 /**
- * Returns a message that names the revision from which the objects differ. It is used if the tool does not report that
- * revision as synced.
+ * Returns the message for a Release whose live objects differ from Convoy's rendered manifests, while Argo CD or Flux
+ * does not report that revision as synced. The message names the revision.
  */
 export function explainUnsynced({ spec, status }: Release, checked: readonly EntryDrift[], isBehind: boolean): string {
   const { revision } = status!.next!;
@@ -61,9 +61,10 @@ function hasUnexplainedDifference(checked: readonly EntryDrift[]): boolean {
 }
 
 /**
- * Reads whether Argo CD or Flux reports the Release's revision as synced. The parents of the tool's object, such as an
- * app of apps, must also have synced the root Release's commit, because the object may otherwise have an earlier spec.
- * The result is `Unknown` if one of these objects cannot be read on the Release's cluster.
+ * Reads whether the Argo CD or Flux object from which the Release was converted reports the Release's revision as
+ * synced. That object's parents, such as an app of apps, must also have synced the commit that Convoy converted,
+ * because the object may otherwise still have an earlier spec. The result is `Unknown` if one of these objects cannot
+ * be read on the Release's cluster.
  */
 export async function readToolProgress(
   { client, target, now, signal }: { client: KubeClient; target: Target; now: number; signal: AbortSignal },
@@ -102,7 +103,7 @@ function createMatcher(revision: string): (reported: string) => boolean {
   return (reported) => hash !== undefined && (reported.includes(hash) || revision.startsWith(`${reported}@`));
 }
 
-/** Whether the tool may have applied the revision, although it does not report it as synced now. */
+/** Whether Argo CD or Flux has synced the revision, or at least tried to in its last attempt. */
 function hasDeployed(object: Unstructured, revision: string): boolean {
   const result = getField(object, "status", "operationState", "syncResult");
   return reportsSynced(object, revision) || [

@@ -1,9 +1,13 @@
 /**
- * Finds the Argo CD or Flux object that an observing Release replaces, if no root Release names that object.
+ * Finds the *tool's object* of a Release with `spec.observeOnly`: the Argo CD Application, Flux Kustomization or
+ * HelmRelease that deploys the same application. This search is needed if the Release does not name that object in
+ * `spec.convertedFrom`.
  *
- * Releases and the tool's objects are matched by index keys, called *marks*. A mark is either the key of a Release,
- * which `convoy switch` records on the tool's object, or the ID of a Kubernetes object or Helm release that both
- * deploy. A watch event updates only the marks of its own object.
+ * A Release and a tool's object match if they share an index key, called a *mark*. A mark is one of these:
+ * - The Release's `namespace/name`, which `convoy switch` records on the tool's object.
+ * - The ID of a Kubernetes object or a Helm release that both deploy.
+ *
+ * A watch event updates only the marks of the object that it reports.
  * @module
  */
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
@@ -34,8 +38,8 @@ export class ToolIndex {
   readonly #followers = new Map<string, { cluster: string; marks: readonly string[] }>();
 
   /**
-   * Registers a Release and its marks. Call this before the Release starts to watch, because objects are indexed only
-   * on clusters that have a registered Release.
+   * Registers a Release and its marks. Call this before starting the watches of Argo CD and Flux objects for the
+   * Release, because their events are ignored on a cluster without a registered Release.
    */
   follow(release: string, cluster: string, marks: readonly string[]): void {
     this.#removeMarks(release, cluster);
@@ -53,8 +57,10 @@ export class ToolIndex {
   }
 
   /**
-   * Updates the index for a watch event, and returns the Releases that have a mark which the object has gained or lost.
-   * If `isChanged` is true, it also returns the Releases that have any of the object's other marks.
+   * Updates the index for a watch event of an Argo CD or Flux object, and returns the keys of the Releases to
+   * reconcile. These are the Releases with a mark that the object has gained or lost.
+   * @param isChanged whether the object's state has changed, for example because it was suspended. If so, the result
+   * includes all Releases that share a mark with the object
    */
   update(
     cluster: string,
@@ -104,8 +110,8 @@ export class ToolIndex {
 
 /**
  * Returns the marks of a Release: its own key, some of its objects, and its Helm release.
- * @param inventory unset if the tool runs on another cluster. Only the Release that a switch has recorded on the tool's
- * object can match then.
+ * @param inventory unset if Argo CD or Flux runs on another cluster than the application. The only mark is then the
+ * Release's key, which matches once `convoy switch` has recorded it on the tool's object
  */
 export function listReleaseMarks(release: Release, inventory: ReleaseInventory | undefined): string[] {
   const { metadata: { name }, spec: { render: { helm, targetNamespace } } } = release;
@@ -123,7 +129,8 @@ export function listSamples(inventory: ReleaseInventory | undefined): string[] {
 
 function listObjectMarks(object: Unstructured): string[] {
   const recorded = listRecordedReleases(object);
-  // The recorded Releases take precedence, because a stopped tool no longer updates its list of objects.
+  // If `convoy switch` has recorded Releases on the object, use only those. The switch also stops Argo CD or Flux from
+  // reconciling the object, so the list of deployed objects in its status may be outdated.
   if (recorded.length > 0) return recorded.map((key) => `Release ${key}`);
   if (object.kind === "Application") {
     const { server, name } = readArgoDestination(getObject(object, "spec", "destination"));
@@ -133,7 +140,7 @@ function listObjectMarks(object: Unstructured): string[] {
   if (getField(object, "spec", "kubeConfig")) return [];
   return [
     ...getItems(object, "status", "inventory", "entries").map((one) => entryId(parseInventoryId(getString(one, "id")))),
-    // Older versions of helm-controller report no inventory.
+    // Also match a HelmRelease by its Helm release, because older versions of helm-controller report no inventory.
     ...getItems(object, "status", "history").slice(0, 1).map(({ namespace, name }) => `Helm ${namespace}/${name}`),
   ];
 }

@@ -1,4 +1,9 @@
-/** Records the state of the Argo CD or Flux object that a Release replaces. @module */
+/**
+ * Writes a Release's `status.toolObject` during a migration. *The tool* is Argo CD or Flux, and *the tool's object* is
+ * the Application, Kustomization or HelmRelease whose application the Release observes or has taken over. A *root* is a
+ * Release that converts the tool's objects in a Git repository to Releases.
+ * @module
+ */
 import {
   type Cluster,
   clusterKey,
@@ -55,8 +60,8 @@ import { listReleaseMarks, listSamples } from "./tool_index.ts";
 import { getObject, ToolWatches } from "./tool_watches.ts";
 
 /**
- * The delay before checking again for changes that cause no event: a change of a root Release in another shard, or a
- * cluster that has become reachable again.
+ * The delay before checking again for changes that cause no watch event in this process. Either a cluster has become
+ * reachable again, or a root Release has changed that another shard of Convoy's controllers handles.
  */
 const RETRY_MS = 60_000;
 const GROUPS: ReadonlyMap<string, string> = new Map([...DEPLOYER_GROUPS, ["ApplicationSet", "argoproj.io"]]);
@@ -67,7 +72,8 @@ const FLUX_CHILD = /_(kustomize|helm|source)\.toolkit\.fluxcd\.io_/;
 
 interface Reading {
   /**
-   * The state of the tool's object. It is unset until the watch has synced, and null if the Release replaces no object.
+   * The state of the Argo CD or Flux object. It is unset until the watch has synced, and null if the Release has no
+   * such object.
    */
   result?: ToolObjectResult | null;
   /** The delay in milliseconds after which the result can change without an event. */
@@ -81,7 +87,7 @@ interface Caches {
   listGrants: GrantLister;
 }
 
-/** A Release's access to the Cluster that runs the tool. */
+/** A Release's access to the Cluster on which Argo CD or Flux runs. */
 interface ToolAccess {
   watches: ToolWatches;
   /**
@@ -146,7 +152,10 @@ export async function runToolObjectLoop(ctx: RoleContext): Promise<void> {
 }
 
 class ToolObjectReconciler {
-  /** A cache of the root Releases that belong to other shards, and so are not in the informer. */
+  /**
+   * A cache of the root Releases that other shards handle. This process's informer has only the Releases of its own
+   * shard.
+   */
   readonly #roots = new Map<string, { root: Release | undefined; readAt: number }>();
   /** The watches for each pool of connections. A shard uses a separate pool for the Clusters of other shards. */
   readonly #watches = new Map<Targets, ToolWatches>();
@@ -252,8 +261,8 @@ class ToolObjectReconciler {
   }
 
   /**
-   * Finds and reads the Argo CD or Flux object of a Release that no root has converted, such as one from
-   * `convoy import`.
+   * Searches the cluster for the Argo CD or Flux object that deploys the Release's application, and reads its state.
+   * This is for a Release whose spec does not name that object, such as one that `convoy import` wrote.
    */
   async #search(release: Release): Promise<Reading> {
     const id = getToolClusterId(release);
@@ -273,8 +282,8 @@ class ToolObjectReconciler {
       const found = await watches.search(reader, listReleaseMarks(release, inventory));
       if (found.some(({ kind }) => kind === "pending")) return {};
       const objects = found.flatMap((one) => getObject(one) ?? []);
-      // If several objects match, prefer one that a switch has stopped. Neither Convoy nor the tool deploys that
-      // object's part of the application.
+      // If several objects match, report one that `convoy switch` has stopped. That is the most urgent state, because
+      // the Release still only observes, so nothing deploys the manifests of that object.
       const object = objects.find(isSwitched) ?? objects[0];
       if (!object) return found.length > 0 ? unreadable(describeDeniedWatch(name)) : { result: null };
       if (!await mayRead(toEntryKey(object), object)) return unreadable(describeDeniedGrant(name));
@@ -284,14 +293,15 @@ class ToolObjectReconciler {
       return left > 0 ? { result: { ...result, switch: "InProgress" }, after: left } : { result };
     } catch (error) {
       const cause = describeAccessError(error, name);
-      // The error is reported only if the Release is already known to replace another tool.
+      // Report the error only if the Release is known to have an Argo CD or Flux object, because it names the cluster
+      // of that object or already has `status.toolObject`.
       return { ...(id !== undefined || release.status?.toolObject) && unreadable(cause), after: RETRY_MS };
     }
   }
 
   /**
-   * Returns a copy of the Release that points to a Cluster with this `status.clusterID`, for reading the tool's object
-   * there. Returns undefined if the Release may use no such Cluster.
+   * Returns a copy of the Release whose `spec.cluster` names a Cluster with `id` as its `status.clusterID`. The copy is
+   * used to read the Argo CD or Flux object on that cluster. Returns undefined if the Release may use no such Cluster.
    */
   async #findReader(release: Release, id: string): Promise<Release | undefined> {
     const { shard, signal } = this.ctx;
@@ -327,14 +337,15 @@ function describeAccessError(error: unknown, cluster: string): string {
   return isDenied ? `no Grant lets the Release use Cluster ${cluster}` : `Cluster ${cluster} is not available`;
 }
 
-/** Whether a switch to Convoy has stopped or detached the tool's object, and has not been undone. */
+/** Whether `convoy switch` has turned off the Argo CD or Flux object, and that has not been completely undone. */
 function isSwitched(object: Unstructured): boolean {
   return ["Stopped", "Detached"].includes(readToolState(object));
 }
 
 /**
- * Returns the state of the Argo CD or Flux object from which a root has converted the Release.
- * @param parents the parents of that object that exist, starting with the closest
+ * Returns `status.toolObject` for a Release that `root` has converted from an Argo CD or Flux object.
+ * @param own that object, or undefined if it does not exist on the cluster
+ * @param parents the existing objects that deploy it, such as an app of apps, starting with the closest
  */
 function describeConverted(
   own: Unstructured | undefined,
@@ -343,7 +354,8 @@ function describeConverted(
   root: Release,
   now: number,
 ): Reading {
-  // The closest parent decides whether the tool will create an absent object.
+  // If the object does not exist, use the state of its closest parent, which decides whether Argo CD or Flux will
+  // create it.
   const object = own ?? parents[0];
   const state = object ? readToolState(object) : "Absent";
   if (!object || !(own ? isSwitched(own) : state === "Stopped")) {
@@ -351,11 +363,13 @@ function describeConverted(
     return { result: { state: own ? state : "Absent", ...unpruned.length > 0 && { unpruned } } };
   }
   const { finished } = root.spec.render.convert!;
-  // A root does not convert the children that an application has in another repository.
+  // An object that deploys other Argo CD or Flux objects counts as a parent only if its source is the root Release's
+  // repository, because the root Release does not convert objects from other repositories.
   const isParent = !own ||
     (hasChildren(own) && release.spec.source.git?.repository === root.spec.source.git?.repository);
-  // If finishing the migration stopped a parent but did not complete, report that parent. Only a command for the whole
-  // root then gets the application deployed again.
+  // For a Release that still only observes, report a parent that `convoy switch --finish` has stopped. That is the
+  // object itself if it is a parent, or else a stopped ancestor if the command did not complete. In that state, only a
+  // command for the whole root Release gets the application deployed again.
   const parent = !release.spec.observeOnly
     ? undefined
     : isParent
@@ -375,10 +389,14 @@ function describeConverted(
   };
 }
 
-/** Returns the revision that the cluster had when Convoy first saw that the tool's object was stopped. */
+/**
+ * Returns the revision that the live objects matched when Convoy first saw that `convoy switch` had stopped the Argo CD
+ * or Flux object.
+ */
 function findDeployedRevision(release: Release): string | undefined {
   const { toolObject, next } = release.status ?? {};
-  // Only an observing Release needs this. Once Convoy deploys the Release, its history shows the deployed revision.
+  // This is needed only with `spec.observeOnly`. Once Convoy deploys the Release, its history shows the deployed
+  // revision.
   if (!release.spec.observeOnly) return undefined;
   if (toolObject?.state === "Stopped" || toolObject?.state === "Detached") return toolObject.revision;
   return summarizeRelease(readReleaseState(release)).flags.includes("Matching") ? next?.revision : undefined;

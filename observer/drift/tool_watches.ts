@@ -1,4 +1,8 @@
-/** Looks up the objects of Argo CD and Flux. All Releases share one watch for each kind and cluster. @module */
+/**
+ * Looks up the custom resources of Argo CD and Flux, such as Applications and Kustomizations. All Releases share one
+ * watch for each kind and cluster.
+ * @module
+ */
 import { clusterKey, getClusterRef, type Release } from "../../shared/api/mod.ts";
 import { DEPLOYER_GROUPS } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
@@ -18,13 +22,13 @@ import { ToolIndex } from "./tool_index.ts";
 export class ToolWatches {
   readonly #named: LiveObjects;
   /**
-   * The watches for `search`. They are separate from those for `lookUp`, so that objects are indexed only on the
-   * clusters on which a Release searches.
+   * The watches that `search` uses. Their events fill `#index`. They are separate from those of `lookUp`, so that the
+   * index is built only for the clusters for which `search` is called.
    */
   readonly #searched: LiveObjects;
   readonly #index = new ToolIndex();
 
-  /** @param enqueue is called for each Release whose result may have changed */
+  /** @param enqueue is called for each Release for which `lookUp` or `search` may now return something else */
   constructor(private readonly targets: Targets, clock: Clock, enqueue: (release: string) => void) {
     this.#named = new LiveObjects(targets, clock, {
       onChange({ release, object, old }) {
@@ -40,7 +44,10 @@ export class ToolWatches {
     }, "Foreign");
   }
 
-  /** Watches the named objects, and returns one result for each entry. @throws TargetError */
+  /**
+   * Watches the Argo CD or Flux objects that `entries` name, and returns the cached state of each, in the same order.
+   * @throws TargetError
+   */
   async lookUp(reader: Release, entries: EntryKey[]): Promise<Observation[]> {
     const { namespace, name } = getClusterRef(reader);
     this.#endSearch(keyOf(reader));
@@ -48,8 +55,9 @@ export class ToolWatches {
   }
 
   /**
-   * Returns the Argo CD or Flux objects that match one of `marks`, which are index keys of {@link ToolIndex}. The list
-   * also has one entry for each kind whose watch has failed or has not synced.
+   * Returns the Argo CD or Flux objects that match one of `marks`. A mark is a key of {@link ToolIndex}, such as the ID
+   * of a Deployment that both the Release and an Application deploy. The list also has one entry for each kind whose
+   * watch has failed or has not synced.
    * @throws TargetError
    */
   async search(reader: Release, marks: string[]): Promise<Observation[]> {
@@ -58,7 +66,8 @@ export class ToolWatches {
     this.#named.detach(key);
     const target = await this.targets.get(namespace, name);
     const kinds: EntryKey[] = [];
-    // Skip the kinds that the cluster does not serve. Their watches would be retried as long as the Release observes.
+    // Skip the kinds that the cluster does not serve, such as Flux's kinds on a cluster with only Argo CD. Watches for
+    // them would be retried until the Release is detached.
     for (const [kind, group] of DEPLOYER_GROUPS) {
       if (await target.resourceFor({ group, kind })) kinds.push({ group, kind, namespace: "", name: "" });
     }
@@ -92,8 +101,8 @@ export function getObject(observation: Observation): Unstructured | undefined {
 }
 
 /**
- * Whether a watch event can change what is recorded about the object. Argo CD's frequent routine updates of the status
- * cannot.
+ * Whether a watch event creates or deletes the Argo CD or Flux object, or changes a part of it that Convoy reads. This
+ * filters out Argo CD's frequent routine updates of an Application's status.
  */
 function isRelevant(object: Unstructured | undefined, old: Unstructured | undefined): boolean {
   const summarize = (

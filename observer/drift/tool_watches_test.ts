@@ -40,7 +40,8 @@ Deno.test("Releases share a watch, whose events enqueue only the Release whose r
     if (i % 2 === 0) await watches.lookUp(release, [{ ...TYPE, namespace: "argocd", name }]);
     else await watches.search(release, [entryId({ kind: "ConfigMap", namespace: "apps", name })]);
   }
-  // The target serves both subscriptions from one watch.
+  // `lookUp` and `search` have each registered one handler, regardless of the number of Releases. A real `Target` would
+  // serve both handlers from one watch.
   assert.equal(handlers.length, 2);
   const send = (object: Unstructured, old?: Unstructured): string[] => {
     for (const handler of handlers) handler.onChange(object, old);

@@ -60,7 +60,8 @@ export async function addPodFacts(ctx: PodContext, results: InventoryHealth): Pr
       ...result.pods,
       revision: standing.revision,
       isScaled: (set && object && isAutoscaled(object)) || undefined,
-      // If the Pod template is in another object, the drift loop reports edits of it on that object.
+      // An Argo Rollout with `workloadRef` takes its Pod template from another object, `target`. The drift loop reports
+      // an edit of that template on `target`, so the Rollout is not marked as edited.
       ...target && { isEdited: undefined },
     });
     results.after = Math.min(results.after, after);

@@ -12,12 +12,15 @@ import {
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../shared/kube/client/mod.ts";
 
-/** How long to wait for a controller to write a hook's first status, if the CRD does not show that one will follow. */
+/**
+ * How long a hook without a status counts as Progressing, in case a controller is about to write one. This applies if
+ * the status schema in the hook's CRD does not already tell Convoy to wait.
+ */
 const FIRST_STATUS_MS = 10_000;
 
 /**
  * Assesses a hook of a custom kind. The result is Healthy only if its run has succeeded, or if objects of its kind get
- * no status. Times are in milliseconds.
+ * no status. `startedAt` and `now` are in ms since the epoch.
  */
 export async function assessCustomHook(
   target: Target,

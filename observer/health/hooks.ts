@@ -91,7 +91,7 @@ function findLoss({ spec }: Release, hook: StartedHook, observed: Observation, n
 
 /**
  * Returns the state to record for a hook, or undefined if there is no new information. `now` is in milliseconds.
- * @param custom the health of an object of a custom kind
+ * @param custom the result of `assessCustomHook`, if the hook is of a custom kind
  */
 export function assessHook(
   hook: StartedHook,

@@ -59,7 +59,8 @@ async function run(ctx: RoleContext): Promise<void> {
 
 function mayHoldResult(object: Unstructured): boolean {
   const isJob = object.kind === "Job" && object.apiVersion.startsWith("batch/");
-  // Always true for a hook of a custom kind, because only the health rules can tell whether it has finished.
+  // `hasFinished` understands only Jobs and Pods. A hook of a custom kind may have finished too, so its last state is
+  // always kept, to be assessed later.
   if (wasCreatedAsHook(object) && usesGenericRules(object as JsonObject)) return true;
   return (isJob || wasCreatedAsHook(object)) && hasFinished(object);
 }

@@ -17,8 +17,8 @@ import { omitUnset, type WorkloadState } from "./pods/tracker.ts";
 const OTHER_KINDS = ["Rollout", "Pod"];
 
 /**
- * Checks an unhealthy workload for lost nodes, and keeps the result in `cached.nodes`. Call it before updating the
- * workload's `PodTracker`. Returns the ms until the next check is needed.
+ * Checks whether an unhealthy workload has Pods on lost nodes, and keeps the result in `cached.nodes`. Call it before
+ * updating the workload's `PodTracker`. Returns the ms until the next check is needed.
  */
 export async function watchNodeLoss(
   cached: EntryCache,
@@ -51,8 +51,9 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
   const pods = result.pods = omitUnset({ ...result.pods!, lost: undefined });
   const hasProblem = pods.fault !== undefined || pods.restart !== undefined;
   const wasBlocked = entry.isPromoting || Date.parse(entry.promotedAt ?? "") >= rolloutStartedAt;
-  // The workload's own deadlines, such as `progressDeadlineSeconds`, kept running while it waited for a node. After
-  // such a wait, only the rollout's timeout counts.
+  // After a workload has waited for a lost node, only the rollout's timeout may fail it. `isRoutine` ensures that. The
+  // workload's own deadlines, such as `progressDeadlineSeconds`, kept running during the wait, so they may have expired
+  // through no fault of the new version.
   if (rollout && wasBlocked && !hasProblem && !workload.isHealthy && !OTHER_KINDS.includes(entry.kind)) {
     pods.isRoutine = true;
   }
@@ -80,8 +81,9 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
 }
 
 /**
- * Clears `isPromoting` on the workloads that wait for lost nodes, if the rollout also waits for an unhealthy object for
- * another reason. The rollout's timeout then applies, whereas a wait for lost nodes alone has none.
+ * Lets the rollout time out if lost nodes are not all that it waits for. A workload that waits for a lost node has the
+ * flag `isPromoting`, which suspends the rollout's timeout. This function clears those flags if another object is
+ * unhealthy for a different reason.
  */
 export function awaitLostNodes(results: readonly EntryResult[]): void {
   const blocked = results.filter(({ isPromoting, pods }) => isPromoting && pods?.lost);

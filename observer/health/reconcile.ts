@@ -232,8 +232,9 @@ function toInventoryEntries(entries: InventoryHealth["entries"], now: number): A
       ...detail,
       cause,
       isStarting: assessed.isStarting || undefined,
-      // Children with ignored health get no `lastHealthy`. A following root can have 10,000 of them, and its inventory
-      // must fit in one request.
+      // An entry for one of Convoy's own objects, such as a child Release, gets no `lastHealthy` if its health is
+      // ignored. A Release that follows an Argo CD or Flux repository can have 10,000 such entries, and its
+      // ReleaseInventory must fit in one API request.
       lastHealthy: entry.group === GROUP && hasHealthPrefix(message, "Ignored") ? undefined : lastHealthy,
       hasOutdatedPods,
       isPromoting: assessed.isPromoting || undefined,

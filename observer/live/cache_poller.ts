@@ -7,11 +7,12 @@ const SWEEP_MS = 1_000;
 type Check = () => boolean;
 
 /**
- * Polls at most one check per key, and enqueues the key once its check is true. A check costs far less than a
- * reconcile, so it can run much more often.
+ * Enqueues a Release's key once a check returns true. A check is a function that tests cached state, and each key has
+ * at most one. It costs far less than a reconcile, so it can be polled much more often.
  *
- * The interval of a check doubles up to one second. From then on, the check shares one timer with the others, because a
- * timer costs more than a check, and every Release in the controller's backlog has a check.
+ * The polling interval of a check doubles up to one second. From then on, the check shares one timer with the others. A
+ * timer costs more than a check, and there can be many: one for every Release that the Release controller has yet to
+ * reconcile.
  */
 export class CachePoller {
   readonly #cancels = new Map<string, () => void>();

@@ -46,8 +46,10 @@ export class KindWatch {
     private readonly clock: Clock,
     private readonly handler: KindHandler,
     /**
-     * Which objects are watched. Only `Owned` objects have the owner label. `Foreign` ones are another tool's own
-     * resources, such as Argo CD Applications, and are never polled.
+     * Which objects are watched:
+     * - `Owned`: objects that Convoy has applied. Only these have the label that names their Release.
+     * - `Observed`: objects that an observe-only Release compares with its manifests, but has not applied.
+     * - `Foreign`: another tool's own resources, such as Argo CD Applications. These are never polled.
      */
     private readonly objects: "Owned" | "Observed" | "Foreign" = "Owned",
   ) {}
@@ -117,8 +119,8 @@ export class KindWatch {
   #listScopes({ namespace, name }: EntryKey): WatchScope[] {
     const scopes = this.resource.namespaced ? [{}, { namespace }, { namespace, name }] : [{}, { name }];
     if (this.objects === "Owned") return scopes;
-    // These watches have no label selector. `Observed` objects of a namespaced kind are therefore not watched
-    // cluster-wide, which would cache every object of that kind.
+    // `Observed` objects of a namespaced kind are not watched cluster-wide. They lack Convoy's label, so the watch has
+    // no label selector and would cache every object of that kind.
     return (this.objects === "Observed" ? scopes.slice(-2) : scopes.slice(0, -1)).map((scope) => ({
       ...scope,
       unlabeled: true,

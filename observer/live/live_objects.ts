@@ -28,7 +28,7 @@ export interface LiveChange {
 
 interface LiveHandler {
   onChange(change: LiveChange): void;
-  /** Called for each object that a watch sees, whether or not a Release follows it. */
+  /** Called for each object that a watch sees, even if no Release has asked for that object. */
   onObject?(cluster: string, object: Unstructured | undefined, old: Unstructured | undefined): void;
   /** Called when one of the Release's watches syncs or fails, or when the reachability of its cluster changes. */
   onWatchStateChange(release: string): void;
@@ -80,8 +80,8 @@ export class LiveObjects {
   #hub: LiveObjects | undefined;
 
   /**
-   * @param source `Foreign` if the watched entries are not from an inventory, but name another tool's own resources,
-   * such as Argo CD Applications
+   * @param source `Inventory` to watch the objects that Releases list in their ReleaseInventory, or `Foreign` to watch
+   * another tool's own resources, such as Argo CD Applications
    */
   constructor(
     readonly targets: Targets,

@@ -99,8 +99,9 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
         heartbeat.sender.expect(key);
         return schedule.run(key, (changedAt) => reconciler.reconcile(key, changedAt, signal));
       },
-      // A change of `spec.source`, which a ReleaseSet makes for each update, is deferred until the Release controller
-      // has seen it. An earlier reconcile would only repeat the old result.
+      // After a change of `spec.source`, this loop's reconcile waits until the Release controller has seen the new
+      // spec. An earlier reconcile would only repeat the old result. This is common, because a ReleaseSet changes
+      // `spec.source` whenever it updates a Release.
       deferUpdate: (old, { metadata, spec, status }) =>
         status?.observedGeneration === old.metadata.generation && !metadata.deletionTimestamp &&
         !equalJson(old.spec.source, spec.source) &&

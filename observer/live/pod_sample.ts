@@ -23,10 +23,10 @@ export interface PodSample {
    * node, to which the volumes are still attached.
    */
   mayAwaitNode: boolean;
-  /** The hash of its template. */
+  /** The hash of the template from which the Pod was created. */
   revision: string;
   createdAt: number;
-  /** The end of the grace period, if it is being deleted. */
+  /** The end of the Pod's termination grace period, if the Pod is being deleted. */
   deletedAt: number;
   /** When the Pod last became ready, or a container last started. */
   readyAt: number;

@@ -172,8 +172,10 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
   }
 
   /**
-   * Writes the inventory, and then the condition unless that write is delayed. Returns the requeue delay in ms.
-   * `isInBacklog` is true if the condition is not written until the Release controller has reconciled the Release.
+   * Writes the results to the ReleaseInventory, and then this loop's condition (`InSync` or `Healthy`) to the Release.
+   * The write of the condition may be postponed to save requests.
+   * @returns `after`, the requeue delay in ms, and `isInBacklog`, which is true if the condition is postponed until the
+   * Release controller has reconciled the Release
    */
   async #writeReport(ctx: ObserverContext<Cache>, report: Report): Promise<{ after: number; isInBacklog: boolean }> {
     const { clock, writer } = this.deps;
@@ -200,7 +202,10 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
     return { after, isInBacklog };
   }
 
-  /** Sets the condition to Unknown if the hub keeps rejecting the writes of results, and rethrows the error. */
+  /**
+   * Sets `InSync` or `Healthy` to Unknown if Convoy's API server keeps rejecting this loop's writes of results. Always
+   * rethrows `error`.
+   */
   async #reportError({ key, release, entries }: ObserverContext<Cache>, error: unknown): Promise<never> {
     const message = this.#failures.record(key, error, this.deps.clock.monotonic());
     if (message) {

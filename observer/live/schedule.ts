@@ -5,8 +5,8 @@ import { CachePoller } from "./cache_poller.ts";
 /** The longest time for which a change waits for an apply, which may hang or never be recorded. */
 export const APPLY_WAIT_MS = 5_000;
 /**
- * The longest time for which the observer defers a new spec until the Release controller has seen it. That controller
- * can have a backlog or be down.
+ * After a Release's spec changes, the observer postpones its reconcile until the Release controller has seen the new
+ * spec, but at most for this long. That controller can have a backlog or be down.
  */
 const MAX_DEFERRAL_MS = 30_000;
 
@@ -56,8 +56,8 @@ export class Schedule {
   }
 
   /**
-   * Defers a change of the Release until `isDue` is true, or for at most {@link MAX_DEFERRAL_MS}. If the Release is
-   * reconciled earlier, that reconcile handles the change. Returns false, and does nothing, while the Release is being
+   * Enqueues the Release once `isDue` is true, or after {@link MAX_DEFERRAL_MS} at the latest. A reconcile that starts
+   * earlier for another reason replaces the deferred one. Returns false, and does nothing, while the Release is being
    * reconciled.
    */
   defer(key: string, isDue: () => boolean): boolean {

@@ -45,7 +45,10 @@ export function readWantedPods(workload: LiveObject): WantedPods | undefined {
   };
 }
 
-/** Whether a controller has set the replica count. Most do so through the `scale` subresource. */
+/**
+ * Whether an autoscaler has set the replica count, judging by `managedFields`. Most do so through the `scale`
+ * subresource.
+ */
 export function isAutoscaled({ metadata }: LiveObject): boolean {
   return (metadata.managedFields ?? []).some(({ manager = "", subresource, fieldsV1 }) =>
     (subresource === "scale" ? !isManualManager(manager) : /scaler/i.test(manager)) &&
@@ -78,8 +81,8 @@ export async function listPods(client: KubeClient, workload: LiveObject, signal:
       ...next && { continue: next },
     });
     const own = page.items.filter((pod) => belongsTo(pod, workload)).map(samplePod);
-    // Pods below a StatefulSet's partition are omitted, because they run an earlier template. One on a lost node is
-    // kept, because it still blocks the update of the others.
+    // Pods below a StatefulSet's partition are omitted, because they run an earlier template. A Pod on a lost node is
+    // never omitted, because even below the partition it blocks the StatefulSet's update.
     samples.push(...own.filter(({ revision, isLost }) => !partition || isLost || revision === updateRevision));
     next = page.metadata.continue;
   } while (next);

@@ -1,4 +1,8 @@
-/** `deno task bench:local-plan`: measures new processes of `convoy plan --local`, as the npm package starts them. @module */
+/**
+ * `deno task bench:local-plan`: measures the CPU time and memory of `convoy plan --local`. Each run is a new process,
+ * started by the npm package's launcher.
+ * @module
+ */
 import { join } from "node:path";
 import { formatRows } from "../../cli/common/output.ts";
 import {

@@ -35,7 +35,10 @@ interface Workload {
   referenceCommand(i: number): Promise<[string, string[]]>;
 }
 
-/** Measures new processes of `convoy render`, as the npm package starts them. An unmeasured run fills V8's code cache. */
+/**
+ * Times `convoy render`, including its startup. Each run is a new process, started by the npm package's launcher. The
+ * first run is not counted, because it fills V8's code cache.
+ */
 export function benchStart(rounds: number, chart: string = DEFAULT_CHART): Promise<RenderFigure[]> {
   return withTempDir(async (dir) => {
     const launcher = await installLauncher(dir);

@@ -80,8 +80,8 @@ async function writeBundles(dir: string): Promise<void> {
 }
 
 /**
- * Bundles the entry points, and returns the code of each chunk by file name, after {@link sealModule}. `deno bundle`
- * runs esbuild with the versions in deno.lock.
+ * Bundles the entry points, and returns the code of each chunk by file name. {@link sealModule} restricts each chunk's
+ * `require` to built-in modules. `deno bundle` runs esbuild with the package versions in deno.lock.
  */
 function link(entries: readonly string[], cwd: string = ROOT): Promise<Map<string, string>> {
   return withTempDir(async (dir) => {

@@ -1,7 +1,9 @@
 /**
- * Builds small programs for the client commands. A bundler cannot split a file. In the main program, a command that
- * imports a file therefore also loads the parts that only server roles need, such as every schema. A separate program
- * contains only the declarations that its commands use.
+ * Builds small, separate programs for CLI commands such as `convoy status`, so that they load less code.
+ *
+ * A bundler puts each source file into one chunk as a whole. In the main program, a command that imports a file
+ * therefore also loads the parts of it that only the server needs, such as every schema. A separate program contains
+ * only the declarations that its commands use.
  * @module
  */
 import { join, resolve } from "node:path";
@@ -10,7 +12,10 @@ import { type CommandName, findCommandModule } from "../../cli/load_commands.ts"
 import { ROOT } from "../repository.ts";
 import { SourceModules } from "./source_modules.ts";
 
-/** The commands of each program. Commands that share one load some of each other's code, but need less disk space. */
+/**
+ * Each inner list is one program. Putting several commands into one program saves disk space, but each of them then
+ * loads some of the others' code.
+ */
 export const CLIENT_PROGRAMS: readonly (readonly CommandName[])[] = [
   ["status", "wait"],
   ["history"],
@@ -65,7 +70,8 @@ export async function writeClientPrograms(dir: string): Promise<string[]> {
 
 function createPlugin(commands: readonly CommandName[], modules: SourceModules): Plugin {
   const included = commands.map(findCommandModule);
-  // The commands never reach the dynamic imports of these files, which load tracing and start the render engines.
+  // The dynamic imports in these files are left out of the program, because its commands never execute them. They load
+  // tracing and, in `mod.ts`, start the render engines.
   const otherLoaders = ["cli/common/tracing.ts", ...commands.includes("render") ? [] : ["mod.ts"]];
   const isAbsent = (importer: string, path: string): boolean =>
     importer === join(ROOT, "cli/load_commands.ts")

@@ -1,10 +1,13 @@
-/** Rewrites Convoy's source files, so that a bundler can tell which parts of them a program needs. @module */
+/** Transforms Convoy's source in memory, so that a bundler can tell which declarations a program needs. @module */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Identifier, type ImportDeclaration, type Literal, parse, type Program } from "acorn";
 import { transform } from "esbuild";
 
-/** Asynchronous functions that commands rarely call. Each is loaded with its packages when it is first called. */
+/**
+ * Async functions that commands rarely call. Their imports become dynamic, so that such a function and the packages
+ * that it needs are loaded only on its first call.
+ */
 const DEFERRED = ["loadRevision", "openHttpTunnel", "openSocksTunnel"];
 
 interface Module {
@@ -25,8 +28,10 @@ export class SourceModules {
   readonly #modules = new Map<string, Promise<Module>>();
 
   /**
-   * Returns JavaScript that imports each name from the file that declares it, because a `mod.ts` would load all files
-   * that it exports. Top-level variables are marked as pure, so an unused one is dropped even if a call computes it.
+   * Returns the file as JavaScript, with two changes that let the bundler drop unused code:
+   * - Each name is imported from the file that declares it. An import through a `mod.ts` would load every file that the
+   *   `mod.ts` re-exports.
+   * - Top-level variables are marked as pure, so an unused one is dropped even if a call computes it.
    */
   async rewrite(path: string): Promise<string> {
     const { code, body } = await this.#load(path);

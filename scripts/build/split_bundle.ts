@@ -13,9 +13,9 @@ import { CLIENT_PROGRAMS, getProgramName } from "./client_programs.ts";
 export const SPLIT_BUNDLE = "lib/mod.js";
 
 /**
- * Writes the files of the main program and of the client programs, and their assets, below `output`.
- * @param main The code of each file of the main program, by its name.
- * @param clients The same for the programs of the client commands.
+ * Writes the bundled JavaScript and `assets` below the folder `output`.
+ * @param main The code of each chunk of the main program, by file name.
+ * @param clients The same for the small programs of CLI commands (see client_programs.ts).
  */
 export async function writeSplitBundle(
   output: string,

@@ -9,7 +9,7 @@ const STANDARD_FIELDS = ["apiVersion", "kind", "metadata"];
 /** A ReleaseSet's template repeats the Release spec, so its fields are not listed again. */
 const RELEASE_TEMPLATE = "spec.template.spec";
 
-/** The status fields in which the controllers keep their own records, by kind. */
+/** The status fields that hold a controller's bookkeeping, by kind. The API reference marks them as internal. */
 const INTERNAL_FIELDS: Record<string, string[]> = {
   Release:
     `otherPaths childReads attemptedGenerators failedRevisions commitLog changeLog handledChanges clusterIdentity appliedOverrides

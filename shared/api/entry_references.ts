@@ -1,7 +1,10 @@
 /**
- * Reads the annotation that says which Secret holds the private values of a following root's entry point (see
- * entry_values.ts). The annotation is needed if the root's manifest contains the values: the spec cannot hold
- * references then, because the next apply would restore the values. The conversion still treats them as references.
+ * Reads the annotation that says which Secret holds a root Release's private values. entry_values.ts explains root
+ * Releases, private values and the references that stand in for them.
+ *
+ * Normally the references replace the values in the root's spec. That is impossible if the root is itself applied from
+ * a manifest that contains the values, because the next apply would restore them. The root then keeps the values and
+ * gets this annotation, and the Releases that it generates still contain only references.
  * @module
  */
 import * as z from "zod";
@@ -12,13 +15,17 @@ import type { Release } from "./kinds/types.ts";
 export const ENTRY_REFERENCES = "convoy.kumodo.io/entry-references";
 
 const entryReferences = z.object({
-  /** The digest of the root's UID and `convert.objects` at the time when they were checked for private values. */
+  /** The digest of the Release's UID and `spec.render.convert.objects` when these were checked for private values. */
   digest: z.string(),
   /**
-   * Hashed together with each value to form its reference, so that the reader of a plan cannot test a guessed value.
+   * Hashed together with each private value to form the placeholder that replaces it. Plans show the placeholders, and
+   * without a salt their readers could test a guessed value.
    */
   salt: z.string(),
-  /** The name of the Secret. Each set of values gets a new one, because the controller may not update Secrets. */
+  /**
+   * The name of the Secret with the private values. Each set of values gets a new Secret, because the controller has no
+   * permission to update Secrets.
+   */
   secret: z.string().endsWith(ENTRY_VALUES_SUFFIX),
   /** The keys of that Secret. */
   keys: z.array(z.string()),
@@ -33,7 +40,10 @@ export function readEntryReferences({ metadata, spec }: Release): EntryReference
   return entryReferences.safeParse(unlessThrown(SyntaxError, () => JSON.parse(text))).data;
 }
 
-/** Lists the Secrets with the values of a root's entry point. A manifest can have both references and values. */
+/**
+ * Lists the names of the Secrets with a root Release's private values. There are two if `spec.render.convert.objects`
+ * has both references and plain values: the default Secret, and the one that the annotation names.
+ */
 export function listEntryValuesSecrets(root: Release): string[] {
   const hasReferences = hasEntryValue(root.spec.render.convert?.objects ?? null);
   return [hasReferences ? getEntryValuesSecret(root.metadata.name) : [], readEntryReferences(root)?.secret ?? []]

@@ -1,33 +1,49 @@
 /**
- * Defines the references that stand in for private values in a following root's entry point. A value is private if the
- * repository does not contain it. `convoy bootstrap` stores such values in a Secret, and puts references in the root's
- * spec. The conversion copies the references into the Releases, and each Release resolves its own.
+ * Defines the references (placeholders) that keep private values out of Release specs.
+ *
+ * To follow an Argo CD or Flux repository, a root Release converts the tool's objects to Releases. It starts from the
+ * entry point: the objects that were applied by hand, such as the top Application, which it stores in
+ * `spec.render.convert.objects`. A value in them, such as a Helm parameter, is private if the repository does not
+ * contain it.
+ *
+ * `convoy bootstrap` stores such values in a Secret, and puts references in the root's spec instead. The generated
+ * Releases inherit the references, and each resolves its own from the Secret.
  * @module
  */
 import { stringifyJson } from "../base/json/mod.ts";
 
-/** The prefix of a reference to a string. Its length is a multiple of 3, so it always encodes to the same base64. */
+/**
+ * The prefix of a reference to a private string. Its length is a multiple of 3, so that a base64-encoded reference
+ * always starts with the same characters and can still be recognized.
+ */
 export const ENTRY_VALUE_PREFIX = "convoy_private_";
 export const ENTRY_VALUES_SUFFIX = "-entry-values";
-/** The fields of `spec.render` in which references are resolved. Nothing else in a spec may contain one. */
+/**
+ * The fields of `spec.render` in which references to private values are resolved. A reference in any other field of a
+ * spec is not allowed.
+ */
 export const ENTRY_VALUE_FIELD = /^(values|variables|patches|commonAnnotations|jsonnet|withoutParameters)$/;
 
 /**
- * The prefix of a reference to a number. Such a reference is itself a number, so that templates and YAML give it the
- * same type as the value. Nine more digits follow the prefix. The first is 0 if Helm prints the value without an
- * exponent, and the last is never 0.
+ * The prefix of a reference to a private number. Such a reference is itself a number, so that templates and YAML give
+ * it the same type as the value. Nine more digits follow the prefix:
+ * - The first is 0 if Helm prints the value without an exponent (below one million), and 1 otherwise.
+ * - The last is never 0, so that no digit is dropped if the reference is printed as a float.
  */
 export const ENTRY_NUMBER_PREFIX = "908172";
-/** Matches a reference that stands for a number of up to six digits. */
+/** Matches a reference that stands for a private number of up to six digits. */
 export const SHORT_ENTRY_NUMBER = new RegExp(`^${ENTRY_NUMBER_PREFIX}0\\d{8}$`);
 const NUMBER_KEY_PREFIX = `${ENTRY_VALUE_PREFIX}n`;
 /**
- * The prefix of a reference to a result that a parent's template computed from a private value. The Secret stores the
- * result as JSON.
+ * The prefix of a reference to a value derived from a private value. For example, an app-of-apps chart may compute a
+ * child Application's parameter from one. The Secret stores the derived value as JSON.
  */
 export const ENTRY_JSON_PREFIX = `${ENTRY_VALUE_PREFIX}j`;
 
-/** Matches a reference, also after a parent's template has changed its case, encoded it or printed it as a float. */
+/**
+ * Matches a reference to a private value. It also matches after a template, such as an app-of-apps chart, has converted
+ * the reference to upper case, encoded it as base64 or printed it as a float.
+ */
 export const ENTRY_VALUE = new RegExp(
   [
     `${ENTRY_VALUE_PREFIX}j?[0-9a-f]{12}`,
@@ -44,7 +60,10 @@ export function hasEntryValue(value: unknown): boolean {
   return stringifyJson(value).search(ENTRY_VALUE) >= 0;
 }
 
-/** Returns the Secret key that holds the value of a reference. The key is also used as a variable name. */
+/**
+ * Returns the Secret key that holds the value of a reference. Releases load the Secret through
+ * `substitute.variablesFrom`, so the key must be a valid variable name, and a numeric reference gets a prefix.
+ */
 export function getEntryValueKey(reference: string): string {
   return reference.startsWith(ENTRY_NUMBER_PREFIX) ? NUMBER_KEY_PREFIX + reference : reference;
 }

@@ -13,7 +13,7 @@ export function isHubOnly({ spec: { hub, cluster } }: HubUser): boolean {
   return hub !== undefined && cluster.name === HUB_CLUSTER && cluster.namespace === undefined;
 }
 
-/** Whether the Release applies the objects of this API group to Convoy's API server. */
+/** Whether the Release applies objects of the API group `group` to Convoy's API server, not to a target cluster. */
 export function goesToHub(release: HubUser, group: string | undefined): boolean {
   return release.spec.hub !== undefined && (group === GROUP || isHubOnly(release));
 }

@@ -45,7 +45,7 @@ export const SECRETS_FROM = "convoy.kumodo.io/secrets-from";
 export const SWITCH_RECORD = "convoy.kumodo.io/switch";
 
 /**
- * A Release annotation that holds the `status.clusterID` of the Cluster on which Argo CD or Flux runs. It is set only
- * if the Release deploys to a different Cluster.
+ * A Release annotation that holds the `status.clusterID` of the Cluster on which Argo CD or Flux runs. It is omitted if
+ * that is also the Cluster to which the Release deploys.
  */
 export const TOOL_CLUSTER = "convoy.kumodo.io/tool-cluster";

@@ -41,8 +41,9 @@ export interface FolderView {
   /** Rules that hide files, as in `render.ignore`. */
   ignore?: readonly string[];
   /**
-   * A pattern for skipping irrelevant builds. If all manifests are text files and no input of the build matches it, the
-   * folder is not rendered, and the result has no objects.
+   * A pattern that lets the caller skip folders that cannot contain what it looks for. If no file that the build reads
+   * matches the pattern, the folder is not rendered, and the result has no objects. The folder is always rendered if a
+   * manifest file cannot be decoded as text, because that file cannot be searched.
    */
   mentions?: RegExp;
 }

@@ -65,8 +65,9 @@ export class Conversion {
   /** The parents, as `KIND NAMESPACE/NAME`, whose removal from Git leaves what the object has deployed. */
   readonly keptWithout: string[] = [];
   /**
-   * Settings for `convertedFrom` that say how Argo CD or Flux applies objects. They are not converted to annotations,
-   * because the rendered objects would then differ from those that the tool applies.
+   * How Argo CD or Flux applies this application's objects, for example with `force`. The settings are stored in the
+   * Release's `spec.convertedFrom`. They are not turned into annotations on the objects, because Convoy's manifests
+   * would then differ from those that the tool applies.
    */
   readonly applying: Pick<
     ConvertedFrom,

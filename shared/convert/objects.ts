@@ -40,13 +40,13 @@ export function getObjectKey(object: JsonObject): string {
 /** An Argo CD or Flux object, with that tool's rules for what it deletes. */
 export interface ToolNode {
   object: JsonObject;
-  /** The keys of the objects that apply or generate it. The first one counts as its owner. */
+  /** The objects that apply or generate this one, as `KIND NAMESPACE/NAME`. The first one counts as its owner. */
   parents: readonly string[];
-  /** Whether it deletes a child that it no longer lists. */
+  /** Whether the tool deletes `child` once this object's manifests no longer include it. */
   prunes(child: JsonObject): boolean;
   /**
-   * Whether deleting this object also deletes `child`. Without `child`, whether it deletes what the object has
-   * deployed.
+   * Whether deleting this object makes the tool delete `child` too. If `child` is omitted, whether it makes the tool
+   * delete the resources that this object has deployed.
    */
   cascades(child?: JsonObject): boolean;
 }

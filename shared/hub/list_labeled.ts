@@ -23,9 +23,9 @@ interface SearchOptions {
 }
 
 /**
- * Lists the objects of all kinds that match a label selector. Also returns the kinds that it listed cluster-wide, and
- * an error for each kind that it could not list.
- * @throws TargetError, TransportError when the target cannot be reached
+ * Lists the objects of all kinds on a cluster that match a label selector. Also returns the kinds that it listed across
+ * all namespaces, and an error for each kind that it could not list.
+ * @throws TargetError, TransportError when the cluster cannot be reached
  */
 export async function listLabeled(
   target: Target,

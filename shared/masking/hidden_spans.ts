@@ -63,9 +63,9 @@ export function recordHiddenSpans(objects: readonly Unstructured[], origin: Rend
 }
 
 /**
- * Returns a record of the rendered lines that contain a value from a Secret that the chart has looked up. A diff does
- * not mask such a value if the chart's own files have it too, as with a default password. A plan uses the record to
- * mask these lines anyway, so that it does not reveal that the Secret has that value.
+ * Returns the positions of the rendered lines that contain a value from a Secret that the chart has read with `lookup`.
+ * A plan masks all of these lines. A diff does not mask a value that also appears in the chart's own files, such as a
+ * default password. In a plan, showing that value would reveal that the Secret still has it.
  */
 export function recordLookupSpans(objects: readonly Unstructured[], lookedUp: Iterable<string>): string {
   const forms = listForms(lookedUp);

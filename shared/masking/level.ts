@@ -13,7 +13,9 @@ export interface RenderFacts {
   lookedUpSecrets?: readonly string[] | undefined;
   /** The result of `recordHiddenSpans`. Earlier versions did not record it. */
   hiddenSpans?: string | undefined;
-  /** The result of `recordLookupSpans`, if a chart has looked up a Secret. Earlier versions did not record it. */
+  /**
+   * The result of `recordLookupSpans`, if a chart has looked up a Secret. Older versions of Convoy did not record it.
+   */
   lookupSpans?: string | undefined;
 }
 

@@ -82,8 +82,9 @@ export function deploysCommits({ metadata, spec }: Release): boolean {
 }
 
 /**
- * Whether commits have a result in the Release although it only observes. That is the case if a root has converted it
- * from Argo CD or Flux, or if a switch has left it with no tool that deploys it.
+ * Whether Convoy reports the outcome of commits for this Release although it has `observeOnly`. That is so if the
+ * Release mirrors an application that Argo CD or Flux deploys, or if `convoy switch` has stopped that tool and Convoy
+ * has not taken over.
  */
 export function awaitsOtherDeployer(release: Release): boolean {
   return isObservedApplication(release) || readDeployer(release).type === "Neither";

@@ -106,8 +106,8 @@ export class Changes {
   }
 
   /**
-   * Whether the application was created after the commit was fetched, and nothing shows that the commit changes it. Its
-   * first rollout then includes the commit only because the commit was the head of the branch at the time.
+   * Whether the Release or ReleaseSet was created after the commit was fetched, and the commit is not known to change
+   * its files or inputs. Its first rollout then includes the commit only because the commit was already on the branch.
    */
   isOnlyStartedAt(application: Application, age: number): boolean {
     const set = isSet(application) ? undefined : this.view.findSet(application);

@@ -44,7 +44,8 @@ export interface CommitQuery {
   /** Adds rows for the problems of the other applications. */
   hasWarnings?: boolean;
   /**
-   * Omits the Releases and sets that only might supply values to others, because they have yet to render the commit.
+   * Omits a Release or ReleaseSet that is listed only because it has not rendered the commit yet, and so might turn out
+   * to apply a ConfigMap or Secret from which another Release reads values.
    */
   omitsPossibleSuppliers?: boolean;
   /**
@@ -142,8 +143,9 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
 }
 
 /**
- * Whether the commit has passed the step of the Release's set while the Release's Pods are still settling. The step has
- * then already waited for those Pods, or for the shorter `soak` that replaces that wait.
+ * Whether the commit has completed the ReleaseSet step that this Release belongs to, although the Release is still
+ * checking that its new Pods stay up. The step has then already waited for those Pods, or for a shorter `soak` period
+ * that replaces that wait, so the caller need not wait again.
  */
 function hasPassedStep(scope: CommitScope, application: Application): boolean {
   if (isSet(application) || scope.age === undefined || !application.status?.history?.some((row) => row.isSettling)) {

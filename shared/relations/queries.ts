@@ -61,8 +61,9 @@ export async function readStandIn(
     isSet(application) ? undefined : application,
   );
   if (!query.result) return standIn;
-  // If an attempt has one of these results, load the set's Releases too. Only the Releases show why a step has failed
-  // or has moved on without a result, and whether their clusters still have the commit.
+  // Load the set's Releases too if a revision with this commit has succeeded, failed or been replaced in some step. The
+  // set's status does not show why a step failed or was replaced before it finished, nor whether its clusters still run
+  // the commit. Only the Releases do.
   const isOpen = (attempt: Attempt): boolean =>
     attempt.results.some((result) => result === "Replaced" || result === "Failed" || result === "Succeeded") &&
     findLastAge(branch!, attempt) <= age;

@@ -31,8 +31,9 @@ export function findStandIn(changes: Changes, application: Application, age: num
   const read = changes.findReadAge(application);
   const parent = view.releases.get(getOwner(application)?.release ?? "");
   const heldBy = parent && awaitsParent(application, parent) ? changes.getLog(parent) : undefined;
-  // While the child waits for its parent, a commit that the parent cannot render also replaces earlier commits, because
-  // the child's conditions then describe the broken commit.
+  // Whether a later commit takes the place of the requested one in the application's status. A commit does if it
+  // changes the application. It also does if the parent Release cannot render it and the application waits for that
+  // parent, because the application's conditions then describe the broken commit.
   const replaces = (one: number): boolean =>
     changes.withGuesses.isKnownToChange(application, one) ||
     (heldBy?.isAwaited(one) === true && heldBy.findError(one) !== undefined);
@@ -73,8 +74,8 @@ export function findStandIn(changes: Changes, application: Application, age: num
 }
 
 /**
- * Whether the child waits for its parent before it deploys a commit, because the commit may change the child's
- * manifest.
+ * Whether a Release or ReleaseSet is waiting for `parent`, the Release that applies its manifest, before it deploys a
+ * commit. It waits because the same commit may change that manifest.
  */
 export function awaitsParent(child: Application, parent: Release): boolean {
   const { message = "" } = findCondition(child.status?.conditions, isSet(child) ? "RolloutSucceeded" : "Applied") ?? {};

@@ -96,8 +96,9 @@ export class StoredHub {
   }
 
   /**
-   * Reads a set and its Releases. It reads all other applications only if they could supply or generate inputs of the
-   * set or its Releases.
+   * Reads a ReleaseSet and its Releases. If any of them reads values from a ConfigMap or Secret, or takes values that
+   * another Release generates, it also reads all other Releases and sets, because any of those could provide the
+   * values.
    */
   async loadSet({ metadata }: ReleaseSet): Promise<void> {
     const set = await this.client.get<ReleaseSet>(RELEASE_SETS, metadata, { signal: this.signal });

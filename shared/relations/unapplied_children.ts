@@ -1,4 +1,8 @@
-/** Finds the children that may read a commit's files once their parent has applied their manifests. @module */
+/**
+ * Finds the Releases and ReleaseSets that will read a commit's files, but do not yet, because the parent Release has
+ * not applied their new manifests.
+ * @module
+ */
 import { getSourceRef, GROUP, type Release, type ReleaseSet } from "../api/mod.ts";
 import { hasSetExpression } from "../api/releaseset/mod.ts";
 import { isCurrent } from "../api/state/mod.ts";
@@ -16,20 +20,22 @@ import { type Application, findApplication, isChildId } from "./view.ts";
 import { describeBlock, describeWait } from "./results/parent_result.ts";
 import type { CommitResult } from "./results/states.ts";
 
-/** What a manifest says about the files that its application reads. */
+/** What the manifest of a Release or ReleaseSet says about the files that it reads. */
 interface Reads {
   /** The files and directories of the branch that the manifest names. */
   paths: string[];
-  /** The other settings that can lead to further files, such as the clusters of a set. */
+  /**
+   * The other settings that affect which files are read, such as Kustomize components or a set's clusters. They are
+   * encoded as JSON, and only compared for equality.
+   */
   selection: string;
 }
 
 /**
- * Returns a result for the parent if it has yet to apply the manifest of a child that will read the commit's files.
- * That happens if this commit or an earlier one adds the child, or points it to other files.
- *
- * The parent's `status.childReads` lists the files that such a child will read. Until that field covers the commit, the
- * result is `Waiting`.
+ * Returns the commit's result for `parent` if it has yet to apply the manifest of a child Release or ReleaseSet that
+ * will read the commit's files. That happens if this commit or an earlier one adds the child, or changes its paths.
+ * The parent records in `status.childReads` which files such a child will read. Until it has recorded that for this
+ * commit or a later one, the result is `Waiting`.
  */
 export async function findUnappliedChild(scope: CommitScope, parent: Release): Promise<CommitResult | undefined> {
   const { view, age } = scope;
@@ -37,7 +43,8 @@ export async function findUnappliedChild(scope: CommitScope, parent: Release): P
   const last = history?.at(-1);
   const renderRef = (next ?? last)?.renderRef;
   if (age === undefined || !renderRef || (renderRef === applied && last?.result !== "Progressing")) return undefined;
-  // Until the rollout ends, a child can still report the files of its previous manifest.
+  // If the parent has applied its manifests but its rollout is still in progress, also consider the commits since its
+  // previous rollout. Until this rollout ends, a child's status can still list the files of its old manifest.
   const since = renderRef === applied ? history?.at(-2) : source;
   const changes = scope.changes!;
   const open = changes.branch.listSince(since?.revision, age).filter((one) => changes.concerns(parent, one));
@@ -73,8 +80,8 @@ export async function findUnappliedChild(scope: CommitScope, parent: Release): P
 }
 
 /**
- * Returns which files of the branch a child's manifest reads, or undefined if it reads none, either directly or through
- * its own children.
+ * Returns which files of the branch a Release or ReleaseSet with this manifest reads. Returns undefined only if it
+ * reads none itself, and cannot apply other Releases that might.
  */
 function describeReads(scope: CommitScope, manifest: Application): Reads | undefined {
   const { metadata, kind } = manifest;
@@ -84,8 +91,8 @@ function describeReads(scope: CommitScope, manifest: Application): Reads | undef
       .filter((spec) => !spec.observeOnly && spec.desiredState !== "Retired")
       .map((spec) => ({ metadata, spec: { ...spec, render: spec.render ?? {} } }) as Release);
     const items = set && releases.length > 0 ? listItemPaths(scope, set) : [];
-    // A templated path, such as an item's, may have no fixed part and so become ".". In that case, use the items'
-    // patterns instead, which are more precise.
+    // A path that starts with a template expression has no fixed prefix, so it is listed as ".", the whole repository.
+    // Drop that entry if the set's `items` select directories in Git, because their patterns are more precise.
     const isVague = items.length > 0 && hasSetExpression(releases[0]!.spec.source.git?.path ?? "");
     const named = releases.flatMap((one) => scope.changes!.listPaths(one)).filter((path) => path !== "." || !isVague);
     const paths = [...named, ...items];

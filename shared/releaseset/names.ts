@@ -8,7 +8,10 @@ export { releaseName, setLabel, truncateName };
 /** Annotation of a snapshot in another namespace: the `namespace/name` of its set. */
 export const SNAPSHOT_OWNER = "convoy.kumodo.io/of-release-set";
 
-/** The value of the set label on a snapshot that all sets of its namespace may use. */
+/**
+ * The value of the label `RELEASE_SET` on a snapshot that all ReleaseSets of its namespace may use. A snapshot is a
+ * GitRepository that a ReleaseSet has created to pin one commit.
+ */
 export const SHARED_LABEL = "";
 
 export function isSharedSnapshot({ metadata: { labels, annotations } }: KubeObject): boolean {

@@ -40,7 +40,11 @@ export interface RoleOptions {
   maxUndeferredReleases?: number | undefined;
   /** Minimum interval between two health status writes for one Release. */
   healthWriteMs: number;
-  /** How long the health loop watches new Pods. Tests in real time shorten it. @default 30 seconds */
+  /**
+   * How long Pods must stay up after a rollout has started them, or after a crash. Tests that run on the real clock
+   * shorten it.
+   * @default 30 seconds
+   */
   podSettleMs?: number | undefined;
   /** Time in which the periodic drift sweep checks every object once. */
   driftSweepMs: number;
@@ -100,8 +104,9 @@ export interface Shard {
   /** The shard's Releases, and terminating Releases of other shards that a deletion may have to wait for. */
   readonly listedReleases: Informer<Release>;
   /**
-   * Returns the Clusters of all shards and the connections to them. This is for reading the objects of an Argo CD or
-   * Flux that runs on another cluster. The first call starts to cache all Clusters.
+   * Returns all Clusters and the connections to them, including the Clusters that other replicas (shards) handle. This
+   * is for reading the objects of an Argo CD or Flux that runs on another cluster than the one it deploys to. The first
+   * call starts to cache all Clusters.
    */
   reachAllClusters(signal: AbortSignal): Promise<ClusterReach>;
 }

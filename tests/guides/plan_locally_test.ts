@@ -1,4 +1,7 @@
-/** Runs the guide to local plans, and the shell lines of its jobs in checkouts like those of GitHub and GitLab. */
+/**
+ * Runs the commands of docs/guides/plan-locally.md. The scripts of the guide's CI jobs run in checkouts that imitate
+ * those of GitHub Actions and GitLab CI.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { parseYaml } from "../../shared/base/yaml/mod.ts";

@@ -30,7 +30,7 @@ export interface SystemOptions {
   namespaceLimits?: object[];
   logger?: Logger;
   clock?: Clock;
-  /** Whether new Pods must stay up for the real 30 seconds, instead of `SHORT_SETTLE_MS`. */
+  /** Whether new Pods must stay up for the real 30 seconds before a wait succeeds, instead of `SHORT_SETTLE_MS`. */
   hasRealSettling?: boolean;
 }
 
@@ -38,7 +38,7 @@ export { condition, hasCondition, NS } from "./hub_user.ts";
 
 export const SHORT_DELAYS: Delays = { ready: 20, job: 20, bind: 5, address: 5 };
 
-/** Each wait for a rollout would otherwise take 30 seconds of real time. */
+/** How long new Pods must stay up in tests. With the default, each wait for a rollout would take 30 real seconds. */
 export const SHORT_SETTLE_MS = 200;
 
 export const targetResource = (

@@ -45,7 +45,8 @@ export async function startVirtualSystem(
     }),
   );
   for (const { prototype } of FETCHERS) platform.time.trackMethods(prototype);
-  // Dependencies are fetched in the background.
+  // Virtual time must not advance while a dependency is fetched. The fetch continues in the background after
+  // `reconcile` returns, so it is tracked separately.
   stack.use(
     patch(DependencyReconciler.prototype, "reconcile", (reconcile) =>
       function (this: DependencyReconciler, key) {

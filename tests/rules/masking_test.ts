@@ -97,7 +97,7 @@ const INPUTS: Record<Exclude<Origin, PlainOrigin> | "clusterNamespace", Input> =
   lookups: inChart('lookup "v1" "Secret" "apps" "input" | dig "data" "p" "" | b64dec'),
   /** A value that a chart generates */
   generated: inChart("randAlpha 20"),
-  /** A generated value that an upgrade keeps */
+  /** A value that a chart generates, and that Convoy reuses on upgrades */
   keepGenerated: inChart("randAlpha 20", { helm: { keepGenerated: true } }),
   /** An unencrypted Secret manifest */
   manifests: {

@@ -295,7 +295,8 @@ const OBSERVED_APPLICATIONS: [conditions: Record<string, string>, degraded: numb
   [{ Applied: "False ClusterNotFound" }, 0, "Uncompared,Observed", "ClusterNotFound"],
   [{ InSync: "Unknown CheckFailed" }, 0, "Uncompared,Observed", "CheckFailed"],
   [{ ...CRASH, Applied: "False SourceFailed" }, 1, "Failing,Observed", "Degraded"],
-  // The other tool may have deployed a commit that renames the objects.
+  // If Convoy cannot render, a degraded object does not make the Release `Failing`. The other tool may have deployed a
+  // commit that renames the objects, so Convoy may be looking at obsolete ones.
   [{ ...CRASH, ...UNRENDERED }, 0, "Uncompared,Observed", "RenderFailed"],
 ];
 

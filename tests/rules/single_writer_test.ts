@@ -41,11 +41,13 @@ const WRITERS: Record<string, readonly string[]> = {
     "controllers/release/restore/restore.ts",
     // A following root annotates a child whose objects stay, before it deletes that child.
     "controllers/release/prune/remove.ts",
-    // A parent labels the Releases of a set that it removes, so that it prunes them like its children.
+    // When a Release prunes a ReleaseSet, it labels that set's Releases as its own, so that it can prune them too.
     "controllers/release/prune/removed_sets.ts",
-    // A parent annotates a paused child instead of deleting it. The child removes the annotation after a revert.
+    // When a Release prunes a paused Release, it annotates that one instead of deleting it. The paused Release removes
+    // the annotation if its removal from Git is reverted.
     "controllers/release/prune/postponed_deletion.ts",
-    // A following root of version 0.5.0 moves values from its spec to a Secret.
+    // A Release that Convoy 0.5.0 created to follow an Argo CD or Flux repository moves private values from its own
+    // spec to a Secret.
     "controllers/release/entry_value_migration.ts",
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",

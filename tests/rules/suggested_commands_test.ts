@@ -1,14 +1,17 @@
-/** Fails when a message suggests a command for an object without its namespace, which could act on another object. */
+/**
+ * Fails if a message suggests a command that names an object but omits the namespace. Such a command could act on an
+ * object of the same name in another namespace.
+ */
 import assert from "node:assert/strict";
 import { walkSource } from "./source_files.ts";
 
-/** Files that return commands as data. The code that displays each command adds the namespace. */
+/** Files that are exempt, because they return commands as data. The code that displays a command adds the namespace. */
 const VALUES =
   /^shared\/(api\/state\/(problems\/|(overview|deployer)\.ts|sets\/set_(approval|commands|fix)\.ts)|relations\/report\/commit_report\.ts)/;
 
 /** The rest of a command that has an interpolated name, up to a quote, a further command or the end of the line. */
 const COMMAND = /\bconvoy [a-z]+ (?:[a-z]+\/)?\$\{(?:(?!convoy )[^"\n])*/g;
-/** These variables include the namespace. */
+/** Matches the ways in which a command gets its namespace. `flag`, `flags`, `target` and `FIRST_RELEASE` include it. */
 const NAMESPACE = /formatNamespaceFlag\(| -n \$|\$\{(flags?|target|FIRST_RELEASE)\}/;
 
 Deno.test("a suggested command that names an object also names its namespace", async () => {

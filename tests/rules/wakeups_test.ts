@@ -1,4 +1,7 @@
-/** Counts the reconciles that each kind of write causes in the Release controller, in the drift and health loops, and of a ReleaseSet. */
+/**
+ * Counts the reconciles that each kind of write causes in the Release controller, the ReleaseSet controller, the drift
+ * loop and the health loop.
+ */
 import assert from "node:assert/strict";
 import {
   API_VERSION,
@@ -116,7 +119,8 @@ Deno.test("a Release in the controller's backlog causes no health reconciles unt
   await fleet.run(130);
   assert.deepEqual(await countReconciles(fleet, ["health"]), before);
 
-  // The Release gets no inventory, so only its status shows that the controller has reached it.
+  // The Release's GitRepository is missing, so no ReleaseInventory is created. The health loop must wake up from the
+  // controller's write to the Release's status alone.
   fleet.convoy.startProcess("manager");
   await fleet.run(10);
   const { status } = await fleet.convoy.client.get<Release>(RELEASES, WEB);
@@ -147,7 +151,7 @@ Deno.test("an idle ReleaseSet reconciles only after a change of what it reads, o
   await expectIdle("paused");
   await system.run("unpause releaseset/web");
 
-  // No object changes when a window closes, so the set must requeue itself.
+  // No object changes when a step's deployment window (`windows`) closes, so the ReleaseSet must requeue itself.
   const opens = new Date(system.platform.clock.now());
   const windows = [{ schedule: `${opens.getUTCMinutes()} * * * *`, duration: "3m" }];
   await system.applySet({ steps: [step("staging"), step("prod", { approval: "Required", windows })] });
@@ -245,7 +249,8 @@ Deno.test("an idle ReleaseSet does not reconcile for the approval, the sync or t
   const { client } = fleet.convoy;
   await installRoot(fleet);
   await fleet.expect({ web: "1 1" }, 60);
-  // Each change is one that another set could cause in the objects that both sets read.
+  // None of these changes may reconcile the ReleaseSet. Each writes to objects that ReleaseSets share, such as a
+  // Cluster or a GitRepository, as the activity of another ReleaseSet would.
   const changes: Record<string, () => Promise<unknown>> = {
     "a new Release on a cluster": () => fleet.applyRelease("db", "c2", inGit("db")),
     "a fetch without a new commit": () => fleet.cli("sync", "db"),

@@ -1,11 +1,18 @@
-/** Brings a released version into the state that a `-pinned` fixture records: rollbacks that still have their pins. @module */
+/**
+ * Uses an earlier version of Convoy to create the state of a `-pinned` upgrade fixture: Releases and ReleaseSets that
+ * were rolled back, and are still pinned to the rollback's target.
+ * @module
+ */
 import * as api from "../../shared/api/mod.ts";
 import type { Recorder } from "./deploy_holds.ts";
 import { setFiles } from "./deploy_sets.ts";
 import { applyObject } from "./deploy_steps.ts";
 import { allIn, waitForSet, waitForStates } from "./state.ts";
 
-/** Each has been rolled back to the first or second of three versions. Those named `busy` got another commit since. */
+/**
+ * These Releases and the ReleaseSets below were rolled back from version 3 to 2, or to 1 if their name starts with
+ * `twice`. Those whose name starts with `busy` got another commit afterward.
+ */
 export const PINNED_RELEASES = ["quiet", "busy", "twice"];
 export const PINNED_SETS = ["quiet-set", "busy-set", "twice-set"];
 

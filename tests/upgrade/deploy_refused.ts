@@ -1,4 +1,8 @@
-/** Brings a released version into the state that a `-refused` fixture records: returns that the cluster has refused. @module */
+/**
+ * Uses an earlier version of Convoy to create the state of a `-refused` upgrade fixture: a rollback and a Git revert
+ * that the cluster has rejected, because they would shrink storage.
+ * @module
+ */
 import assert from "node:assert/strict";
 import * as api from "../../shared/api/mod.ts";
 import { RECREATE, storageApp } from "../harness/fixtures/one_way_changes.ts";
@@ -7,7 +11,10 @@ import { eventually } from "../support/base/mod.ts";
 import type { Recorder } from "./deploy_holds.ts";
 import { applyObject } from "./deploy_steps.ts";
 
-/** Each Release is named after how it returns to the first version. Its directory and namespace have the same name. */
+/**
+ * The names of the two Releases. One returns to version 1 with `convoy rollback`, and the other with a Git revert. Each
+ * has a directory and a namespace of the same name.
+ */
 export const REFUSED = ["rollback", "revert"] as const;
 
 export function storageFiles(name: string, ...args: Parameters<typeof storageApp>): Record<string, string> {

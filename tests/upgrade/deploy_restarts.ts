@@ -1,11 +1,15 @@
-/** Brings a released version into the state that a `-restarts` fixture records: workloads that read configuration. @module */
+/**
+ * Uses an earlier version of Convoy to create the state of a `-restarts` upgrade fixture: workloads that read
+ * ConfigMaps and Secrets.
+ * @module
+ */
 import * as api from "../../shared/api/mod.ts";
 import { namespace } from "../harness/manifests.ts";
 import type { Recorder } from "./deploy_holds.ts";
 import { applyObject } from "./deploy_steps.ts";
 import { waitForCommit } from "./state.ts";
 
-/** The `render` of each Release. Each has a chart and a namespace of its name. */
+/** The `spec.render` of each Release, by name. Each Release has a chart and a namespace of the same name. */
 const RENDERS: Readonly<Record<string, object>> = {
   unset: {},
   written: { restartOnConfigChange: true },
@@ -20,7 +24,10 @@ function buildReader(name: string, container: object, annotations: object = {}):
   return JSON.stringify({ apiVersion: "apps/v1", kind: "Deployment", metadata: { name, annotations }, spec });
 }
 
-/** The keys `a` and `b` are in the ConfigMap `settings`, and no workload reads `unread`. */
+/**
+ * Returns the charts of all Releases. The values `a` and `b` go into the ConfigMap `settings`, and `unread` goes into a
+ * ConfigMap that no workload reads.
+ */
 export function restartFiles(values: Record<"a" | "b" | "unread", number>): Record<string, string> {
   const env = { env: [{ name: "A", valueFrom: { configMapKeyRef: { name: "settings", key: "a" } } }] };
   const mount = (subPath?: string): object => ({ volumeMounts: [{ name: "files", mountPath: "/etc/app", subPath }] });

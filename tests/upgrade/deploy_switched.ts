@@ -1,4 +1,8 @@
-/** Brings a released version into the state that a `-switched` fixture records: two roots that are half switched. @module */
+/**
+ * Uses an earlier version of Convoy to create the state of a `-switched` upgrade fixture. Convoy follows one Argo CD
+ * and one Flux installation, and has taken over some of the applications of each.
+ * @module
+ */
 import { APPLICATIONS } from "../../cli/switch/argocd/application.ts";
 import * as api from "../../shared/api/mod.ts";
 import { SKIP_RECONCILE } from "../../shared/convert/argocd/stop_fields.ts";
@@ -14,7 +18,9 @@ import type { Recorder } from "./deploy_holds.ts";
 import { applyObject } from "./deploy_steps.ts";
 import { allIn, waitForStates } from "./state.ts";
 
-/** The tools read a mirror, because the port of the test's server changes. */
+/**
+ * The repository URL in the Argo CD and Flux objects. It is not the test Git server's, whose port differs between runs.
+ */
 const URL = "https://git.example.com/team/repository";
 const SOPS = { decryption: { provider: "sops" } };
 
@@ -41,7 +47,7 @@ function buildApplication(name: string, source: object = {}): object {
 }
 
 const SOURCE = flux("source", "GitRepository", "git", { url: URL, ref: { branch: "main" } });
-/** This value is not in Git. Only the entry point on the cluster has it. */
+/** This value is not in Git. Only the top Application on the cluster, `ARGO_ENTRY`, has it. */
 export const PRIVATE_VALUE = "Server=db;Password=dummy-winter";
 const ARGO_ENTRY = buildApplication("argo", {
   kustomize: {
@@ -99,7 +105,9 @@ function buildChart(folder: string, name: string, version: number): Record<strin
   };
 }
 
-/** Each switched application has this many replicas of the image `app:VERSION`. */
+/**
+ * Returns the repository's files. Each application in `SWITCHED` gets `version` replicas of the image `app:VERSION`.
+ */
 export function switchedFiles(version: number): Record<string, string> {
   const settings = (name: string, data: object): object => ({
     apiVersion: "v1",
@@ -129,15 +137,15 @@ export function switchedFiles(version: number): Record<string, string> {
   };
 }
 
-/** Returns the arguments of `convoy` that create or refresh a root. */
+/** Returns the arguments of `convoy` that create or refresh the Release that follows Argo CD or Flux. */
 export function listBootstrapArguments(root: "argo" | "flux", url: string): string[] {
   const tool = root === "argo" ? "argocd" : root;
   return ["bootstrap", root, `--from=${tool}`, "--cluster=c1", `--git=${url}`, `--path=${root}`, "--copy-secrets"];
 }
 
 /**
- * Writes the objects of Argo CD and Flux as they would be after a switch has stopped some. Neither tool's controllers
- * run.
+ * Creates the Argo CD and Flux objects on the cluster. Those in `SWITCHED` are stopped, as `convoy switch` leaves them.
+ * Neither tool's controllers run.
  */
 async function installTools(target: KubeClient): Promise<void> {
   const kinds = [APPLICATIONS, FLUX_REPOSITORIES, KUSTOMIZATIONS, HELM_RELEASES];

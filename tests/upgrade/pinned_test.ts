@@ -1,4 +1,4 @@
-/** Starts this version on data directories with rollbacks that still have their pins. */
+/** Tests an upgrade from an earlier Convoy whose Releases and ReleaseSets are still pinned after rollbacks. */
 import assert from "node:assert/strict";
 import type { CommitReport } from "../../shared/api/state/mod.ts";
 import { runConvoy } from "../harness/run_convoy.ts";

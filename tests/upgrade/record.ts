@@ -1,14 +1,19 @@
 /**
- * Records an upgrade fixture: `deno run -A tests/upgrade/record.ts CHECKOUT NAME` deploys the applications with the
- * Convoy in CHECKOUT and writes `fixtures/NAME.tar.gz`. The archive holds the store, the source artifacts, the objects
- * as that version served them, the simulated target cluster and the Git repository. A NAME that ends in
- * `-unhealthy` records applications that later versions no longer assess as Healthy. One that ends in `-holds` records
- * Releases that are pinned, observed, waiting, stopped or rolled back. One that ends in `-steps` records ReleaseSets
- * that are halfway through their steps, and one that ends in `-sets` those that are soaking, pinned, rolled back or
- * awaiting an approval after two earlier versions. `-incidents` records pins and approvals that are in force, and
- * `-rollbacks` the revisions that wait after a rollback. `-restarts` records workloads that read configuration, and
- * `-refused` a rollback and a revert that the cluster has refused. `-switched` records following roots that are half
- * switched, and `-pinned` rollbacks that still have their pins.
+ * Records an upgrade fixture. `deno run -A tests/upgrade/record.ts CHECKOUT NAME` deploys applications with the Convoy
+ * in CHECKOUT, and writes `fixtures/NAME.tar.gz`. The archive holds Convoy's database, the fetched sources, the API
+ * objects as that version served them, the simulated target cluster and the Git repository.
+ *
+ * A suffix of NAME selects the state to record:
+ * - `-unhealthy`: applications that later versions no longer assess as Healthy
+ * - `-holds`: Releases that are pinned, observe-only, waiting, stopped or rolled back
+ * - `-steps`: ReleaseSets that are halfway through their promotion steps
+ * - `-sets`: ReleaseSets that, after two earlier versions, are soaking, pinned, rolled back or awaiting an approval
+ * - `-incidents`: pins and approvals that are in force
+ * - `-rollbacks`: revisions that wait after a rollback
+ * - `-restarts`: workloads that read ConfigMaps and Secrets
+ * - `-refused`: a rollback and a Git revert that the cluster has rejected
+ * - `-switched`: Argo CD and Flux installations of which Convoy has taken over some applications
+ * - `-pinned`: rollbacks that still have their pins
  *
  * @module
  */
@@ -161,7 +166,7 @@ async function record(): Promise<void> {
   await withConvoy("apiserver", async (client) => {
     // Events contain the recording machine's host name.
     for (const { metadata } of (await client.list(api.EVENTS)).items) await client.delete(api.EVENTS, metadata);
-    // The holder identities of the heartbeat Leases contain the host name too.
+    // Also remove the recording machine's host name from the holder identities of the heartbeat Leases.
     const leases = targetResource("coordination.k8s.io", "v1", "leases", "Lease");
     for (const lease of (await client.list(leases)).items) {
       await client.update(leases, JSON.parse(JSON.stringify(lease).replaceAll(`${hostname()}_`, "recorder_")));

@@ -1,4 +1,4 @@
-/** Starts this version on data directories with a rollback and a revert that the cluster has refused. */
+/** Tests an upgrade from an earlier Convoy whose rollback and Git revert the cluster has rejected. */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { runConvoy } from "../harness/run_convoy.ts";
@@ -27,7 +27,8 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
       assert.equal(code, 0, `convoy ${line}: ${err}`);
       return err;
     };
-    // Push a new commit. Once a Release reports it, the Release has retried its apply.
+    // Push a commit that changes no manifest. Once its hash appears in a Release's status, the upgraded Convoy has
+    // reconciled that Release and retried its apply.
     const notes = await repository.commit(Object.fromEntries(REFUSED.map((one) => [`${one}/web/README.md`, "Notes"])));
     await eventually(async () => {
       const { items } = await convoy.admin!.list<Release>(RELEASES, { namespace: NS });

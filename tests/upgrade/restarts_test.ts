@@ -1,4 +1,4 @@
-/** Starts this version on data directories whose workloads read ConfigMaps and Secrets. */
+/** Tests which workloads restart after an upgrade of Convoy, when their ConfigMaps change or stay the same. */
 import assert from "node:assert/strict";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { runConvoy } from "../harness/run_convoy.ts";

@@ -88,7 +88,10 @@ export async function waitForSet(client: KubeClient, name: string, commit: strin
   }, { timeout: 60_000, every: 100 });
 }
 
-/** Returns the arguments of `convoy` that approve the newest waiting revision, as the upgrade page does. */
+/**
+ * Returns the arguments of `convoy` that approve the newest waiting revision, as docs/operations/upgrading/0.6.0.md
+ * instructs.
+ */
 export async function approveNewest(client: KubeClient, name: string): Promise<string[]> {
   const { status } = await client.get<api.ReleaseSet>(api.RELEASE_SETS, { namespace: NS, name });
   const { nextRevision } = status!.steps!.find(({ state }) => state === "WaitingForApproval")!;

@@ -1,4 +1,4 @@
-/** Starts this version on data directories with following roots that are half switched. */
+/** Tests an upgrade from an earlier Convoy that has taken over only some applications from Argo CD and Flux. */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, type GitRepository, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { runConvoy } from "../harness/run_convoy.ts";

@@ -122,8 +122,9 @@ const CONTROLLER_MANAGER: JsonObject[] = [
   core(["secrets", "configmaps", "namespaces"], READ),
   // The namespace that stores the shared artifact key is created if it is missing.
   core(["namespaces"], ["create"]),
-  // Version 0.5.0 stored entry point values that are not in Git in the spec of a following root. The controller moves
-  // them to a new Secret. RBAC cannot restrict `create` by name, so this rule covers all Secrets.
+  // Needed to upgrade from 0.5.0. In that version, a Release that follows an Argo CD or Flux repository kept private
+  // values in its spec, such as values that Terraform had set on the top Application. The controller moves these values
+  // to a new Secret. RBAC cannot restrict `create` by name, so this rule covers all Secrets.
   core(["secrets"], ["create"]),
   ACT_IN_HUB,
   EVENTS,

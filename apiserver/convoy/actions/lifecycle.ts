@@ -14,11 +14,13 @@ const ACTIONS = ["Restart", "Suspend", "Resume", "Rollback", "Retire"] as const;
 const DESIRED_STATES: Readonly<Record<string, string>> = { Suspend: "Suspended", Resume: "Running", Retire: "Retired" };
 
 /**
- * Records the body `{action, id?, reason?, renderRef?, from?, workload?}` in `spec.lifecycle`. Requests with the same ID and action are idempotent.
- * The same write sets `spec.desiredState` for Suspend, Resume and Retire, or `spec.pin` for Rollback.
- * `renderRef` is a precondition. It must be the Render that a Rollback returns to, or else the active Render.
- * `from` is a precondition of a Rollback: the Render that it leaves.
- * An observe-only Release rejects every action.
+ * Records the body `{action, id?, reason?, renderRef?, from?, workload?}` in `spec.lifecycle`. The same write sets
+ * `spec.desiredState` for Suspend, Resume and Retire, or `spec.pin` for Rollback. Requests with the same ID and action
+ * are idempotent. A Release with `spec.observeOnly` rejects every action.
+ *
+ * Two optional fields name a Render (a stored snapshot of rendered manifests). A mismatch fails the request with 409:
+ * - `renderRef` must be the target of a Rollback. For the other actions, it must be the Render that the Release runs.
+ * - `from` applies only to a Rollback. It must be the Render that the Release is pinned to or, without a pin, runs.
  */
 export const lifecycle: ActionHandler = {
   methods: ["POST"],

@@ -21,12 +21,16 @@ const MAX_LISTED_REVISIONS = 5;
 const RENDER_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /**
- * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a retained Render. With `rollback: true`, it
- * requests a rollback to that Render. The optional `from` must then be the Render that the rollback leaves.
+ * Pins a Release to one Render (a stored snapshot of rendered manifests), so that it ignores changes of its source.
+ *
+ * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a Render that `status.renders` lists. With
+ * `rollback: true`, it requests a rollback to that Render. The optional `from` is then a precondition: it must be the
+ * Render that the Release is pinned to or, without a pin, runs.
  *
  * DELETE removes the pin, and takes these query parameters:
- * - `renderRef` is a precondition: it must be the pending Render or, if there is none, the active one.
- * - `revision` declares that the pending revision or Render fixes the problem that caused a rollback.
+ * - `renderRef` is a precondition. It must be the Render that waits to be deployed or, if none waits, the running one.
+ * - `revision` ends a rollback: the user declares that this revision or Render fixes the problem. If a different one
+ *   waits to be deployed, the request fails with 409.
  * - `reason` is recorded in the history.
  */
 export const pin: ActionHandler = {

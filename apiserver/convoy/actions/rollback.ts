@@ -24,18 +24,23 @@ import type { ActionContext } from "../../generic/mod.ts";
 import { invalidRequest } from "./body.ts";
 
 export interface RollbackRequest {
-  /** The retained Render or revision to return to. By default, the last successful one before the current one. */
+  /**
+   * The target of the rollback, which `status.renders` must list. By default, the Release returns to the last version
+   * that succeeded before the current one.
+   */
   to?: { renderRef: string | undefined; revision: string | undefined };
-  /** Precondition: the Render that the Release runs, or that its pin selects. */
+  /** If set, the request fails unless the Release is pinned to this Render or, without a pin, runs it. */
   from: string | undefined;
-  /** Precondition: the Render that the Release returns to. */
+  /** If set, the request fails unless the target, whether it comes from `to` or the default, is this Render. */
   expected?: string | undefined;
   id?: string | undefined;
   reason: string | undefined;
   expiresAt?: string | undefined;
 }
 
-/** The length of a Render's short name, which the CLI accepts: `sha256-` and 12 digits. */
+/**
+ * The length to which messages shorten the name of a Render: `sha256-` and 12 hex digits. The CLI accepts this form.
+ */
 const SHORT_NAME_LENGTH = 19;
 
 /**
@@ -63,20 +68,23 @@ export function requestRollback(release: Release, request: RollbackRequest, { us
   release.spec.lifecycle = { action: "Rollback", id, ...reason && { reason }, ...author };
 }
 
-/** Whether the running version has succeeded and is healthy, and no pin has selected it. */
+/** Whether the Release's last rollout has succeeded, and the Release is healthy, not pinned and not rolled back. */
 export function isWell(release: Release, now: number): boolean {
   const { spec, status } = release;
   const { stored, freshness } = readReleaseState(release).conditions.Healthy;
-  // If a parent cannot render a commit, its children wait for that commit and count as progressing. That does not make
-  // the parent unhealthy.
+  // Count a parent Release (one that applies other Releases) as healthy while it is `Progressing`. If it cannot render
+  // a commit, the Releases that it applied wait for that commit, which makes it `Progressing` although nothing is
+  // broken.
   const isHealthy = stored?.status === "True" || (spec.hub !== undefined && stored?.reason === "Progressing");
   return isHealthy && freshness !== "OtherRender" && status?.history?.at(-1)?.result === "Succeeded" &&
     !status.remediation?.rollback && !activePin(release, now);
 }
 
 /**
- * Refuses to roll back a Release whose running version has no problem. Call it if the rollback names no target and the
- * newest change has not reached the cluster, because the rollback would then undo an earlier, good change.
+ * Refuses to roll back a Release whose running version has no problem. Call it if the request names no target and the
+ * newest change has not reached the cluster. The user then means to undo that newest change, but the rollback would
+ * undo the good version that is still running.
+ * @param cause says why the newest change has not reached the cluster, for the error message
  * @throws StatusError 409 if the Release {@link isWell}
  */
 export function requireFault(release: Release, cause: string, now: number): void {
@@ -104,8 +112,8 @@ function findNamedTarget(release: Release, to: NonNullable<RollbackRequest["to"]
   const { status = {} } = release;
   const isNamed = (row: RenderRow): boolean => row.renderRef === to.renderRef || row.revision === to.revision;
   const named = status.renders!.findLast(isNamed)!;
-  // A revision can have several Renders. If the request names the running revision, only the running Render can be the
-  // target, so that repeating the request does not go further back.
+  // If the request names the running revision, accept only the running Render as the target. One revision can have
+  // several Renders, for example with different values, and a repeated request must not select an older one each time.
   const target = listRollbackRenders(status)
     .findLast((row) => named === activeRender(status) ? row === named : isNamed(row));
   if (target) return target;

@@ -33,14 +33,18 @@ interface PinRequest extends Omit<StepPin, "step" | "revision"> {
 const MAX_LISTED_REVISIONS = 5;
 
 /**
- * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all of them, to a retained
- * revision. With `rollback: true`, the revision must be an earlier one that has succeeded in that step, and each
- * cluster returns to what it ran then. A rollback without `revision` undoes the last change. The optional `from` is a
- * precondition: the comma-separated revisions that the steps run or are pinned to.
+ * Pins the steps of a ReleaseSet to one revision, so that they ignore newer ones.
  *
- * DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`. Its
- * parameter `revision` declares which revision fixes the problem, which ends a rollback. This also works after the pin
- * has ended.
+ * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all steps, to a revision that
+ * the set still stores. With `rollback: true`, the revision must be an earlier one that has succeeded in that step, and
+ * each cluster returns to what it ran at that revision. A rollback without `revision` undoes the last change. The
+ * optional `from` is a precondition: the comma-separated revisions that the steps run or are pinned to.
+ *
+ * DELETE removes pins, and takes these query parameters:
+ * - `step` selects the step to unpin. By default, all steps are unpinned.
+ * - `revision` ends a rollback: the user declares that this revision fixes the problem. The parameter is also accepted
+ *   if the rollback's pin has already expired or been removed.
+ * - `reason` is recorded with the user's name.
  */
 export const setPin: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -88,7 +92,8 @@ export const setPin: ActionHandler = {
 };
 
 /**
- * Returns the pins that roll back `step`, or all steps if it is undefined.
+ * Returns the entries for `spec.pins` that return a step to an earlier revision.
+ * @param step the step to roll back, or undefined for all steps
  * @throws StatusError 409 if the steps cannot return to the revision
  */
 function listRollbackPins(

@@ -69,8 +69,9 @@ export async function checkDefaultRollback(
   }
   if (action !== "lifecycle" || body["action"] !== "Rollback" || equalJson(object["spec"], old["spec"])) return;
   const release = old as unknown as Release;
-  // A request with `renderRef` shows that the user has seen the target. In that case, do not check whether a change of
-  // the Release's ReleaseSet stopped before it reached the Release.
+  // Refuse to roll back a healthy Release if the newest change never reached it, because either the Release that
+  // applies it or its ReleaseSet got stuck. Skip the check of the ReleaseSet if the request has `renderRef`: the user
+  // then knows which version the rollback deploys.
   const cause = await hasUnrenderedManifest(deps, release)
     ? UNRENDERED_MANIFEST
     : !body["renderRef"] && await describeMissedChange(deps, release);
@@ -78,9 +79,10 @@ export async function checkDefaultRollback(
 }
 
 /**
- * Returns whether the child's parent has failed to render a commit that may change the child's manifest. If both read
- * the same repository, the failure counts only while the child waits for the parent. If the child reads another
- * repository, the commit's effect on it is unknown, so every failed render of the parent counts.
+ * Returns whether the parent of `child`, which is the Release that applies its manifest, has failed to fetch or render
+ * a commit that may change that manifest. If parent and child read the same repository, this is true only while the
+ * child reports that it waits for the parent. If they read different repositories, the commit's effect on the child is
+ * unknown, so any such failure of the parent gives true.
  */
 async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application): Promise<boolean> {
   const owner = getOwner(child)?.release;
@@ -93,7 +95,10 @@ async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application
     (!repositories.includes(parent.spec.source.git?.repository) || awaitsParent(child, parent));
 }
 
-/** Describes a change of the Release's ReleaseSet that stopped before it reached the Release, if there is one. */
+/**
+ * Returns why the newest change of the Release's ReleaseSet has not reached the Release, for example because it failed
+ * in staging. Returns undefined if no change is stuck, or if the revision that the Release's own step runs has failed.
+ */
 async function describeMissedChange(deps: FreezeDeps, release: Release): Promise<string | undefined> {
   const { namespace, labels } = release.metadata;
   if (!labels?.[RELEASE_SET]) return undefined;
@@ -107,8 +112,8 @@ async function describeMissedChange(deps: FreezeDeps, release: Release): Promise
 }
 
 /**
- * Returns why the set cannot turn its newest commit into a revision, such as a failed fetch, or undefined if it can.
- * Such a commit does not appear in the status of any step.
+ * Returns why the set's newest commit could not be fetched or rendered, or undefined if there is no such failure. The
+ * set creates no revision for such a commit, so the status of its steps does not show the failure.
  */
 async function describeUnreadInputs(deps: FreezeDeps, set: ReleaseSet): Promise<string | undefined> {
   const { reason, message = "" } = getRolloutCondition(set) ?? {};
@@ -126,8 +131,9 @@ async function getRepository({ storage }: FreezeDeps, key: string): Promise<GitR
 }
 
 /**
- * Refuses to roll back a set if its newest change stopped before it reached the Releases, and the Releases are healthy.
- * The rollback would undo an earlier, good change instead.
+ * Refuses to roll back a set if its Releases are healthy and its newest change got stuck before it reached them, for
+ * example by failing in an earlier step. The user means to undo that change, but the rollback would undo the good
+ * version that the Releases still run.
  * @param only the step to roll back, or undefined for all steps
  * @throws StatusError 409 if the rollback is refused
  */
@@ -140,7 +146,8 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
   const cause = change ? describeChange(set, change) : await describeUnreadInputs(deps, set);
   const rollback = planRollback(set, only, now);
   if (!cause || typeof rollback === "string" || steps.some((step) => hasFailed(set, step))) return;
-  // Allow the request if it only repeats an unfinished rollback or confirms an automatic rollback.
+  // Allow the request in two cases in which it undoes no good version: it repeats an unfinished rollback, or the change
+  // failed in one of these steps and Convoy has already rolled back the affected clusters automatically.
   if (listActivePins(set, now).some((pin) => steps.includes(pin.step) && isUnfinishedRollback(set, pin))) return;
   if (change?.cause === "Failed" && steps.includes(change.step) && rollback.returned.length > 0) return;
 
@@ -148,7 +155,8 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
     .map(({ value }) => parseJson(value) as unknown as Release)
     .filter((one) => isMember(set, one) && (!only || only === (findReleaseStep(set, one) ?? only)));
   if (change && members.some((one) => hasChange(set, one, change))) return;
-  // A problem of a held or unreachable Release is no reason to roll back the healthy Releases, so ignore it.
+  // Ignore the problems of Releases that the set cannot update, such as paused, pinned or unreachable ones. Those
+  // problems are no reason to roll back the healthy Releases.
   const judged = members.filter((one) => isReachedBySet(one) || isWell(one, now));
   if (judged.length === 0 || !judged.every((one) => isWell(one, now))) return;
 
@@ -168,7 +176,7 @@ function isMember(set: ReleaseSet, { metadata }: Release): boolean {
   return metadata.labels?.[RELEASE_SET] === setLabel(set.metadata.name);
 }
 
-/** Whether the Release has applied the change, or a later one. */
+/** Whether the Release has applied the set's revision `revision`, or a newer one. */
 function hasChange(set: ReleaseSet, { metadata, status }: Release, { revision }: StoppedChange): boolean {
   const given = parseStepRevision(metadata.annotations?.[SET_ROLLOUT])?.revision;
   return (given === revision || isNewerRevision(set, given, revision)) &&
@@ -185,8 +193,9 @@ function hasFailed(set: ReleaseSet, step: number): boolean {
 }
 
 /**
- * Returns a copy of the set that forgets failed and unproven revisions that its clusters do not run. A rollback that is
- * planned from the copy goes back from the running revision.
+ * Returns a copy of the set in which `failure` and `unproven` (deployed, but not passed yet) are cleared for each step
+ * that runs the revision that last passed there. A rollback that is planned from the copy therefore targets the
+ * revision before the running one, instead of undoing a change that the clusters no longer run.
  */
 function omitUndoneContent(set: ReleaseSet): ReleaseSet {
   const records = set.status!.records!.map((record) =>

@@ -76,7 +76,7 @@ export function describeRequests(
 ): { reason: string; message: string }[] {
   const before = getObject(old ?? {}, "spec");
   const after = getObject(release, "spec");
-  // A rollback can be requested through `pin` or `lifecycle`. Both produce the Event of `lifecycle`.
+  // Treat a rollback through the `pin` subresource like one through `lifecycle`, so that both produce the same Event.
   const requested = subresource === "pin" && getObject(after, "pin")["rollback"] ? "lifecycle" : subresource;
   return Object.entries(DESCRIBE).flatMap(([field, describe]) => {
     const isRequested = requested ? requested === field : !equalJson(before[field], after[field]);

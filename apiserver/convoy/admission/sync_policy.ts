@@ -1,4 +1,8 @@
-/** Keeps a sync request that the controller has not seen yet from approving changes that were made after it. @module */
+/**
+ * With `syncPolicy: Manual`, a sync request approves the pending change. This module keeps a request that the
+ * controller has not processed yet from also approving changes that were made after the request.
+ * @module
+ */
 import {
   findNewApproval,
   isRenderName,
@@ -12,9 +16,9 @@ import type { AdmissionRequest } from "../../generic/mod.ts";
 import { SET_MANAGER } from "./sets/set_member.ts";
 
 /**
- * Stops an existing sync request from approving anything if this write turns on manual sync or edits what the Release
- * renders. A request can stay unprocessed for a long time, for example while the controller waits for a cluster that
- * does not answer.
+ * Marks the Release's existing sync request as approving nothing if this write turns on manual sync, or edits
+ * `spec.source` or `spec.render`. Otherwise the request would deploy a change that its author never saw. This can
+ * happen because a request may stay unprocessed for a long time, for example while the cluster does not answer.
  */
 export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject, { fieldManager }: AdmissionRequest): void {
   const release = object as unknown as Release;
@@ -23,7 +27,8 @@ export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject, { f
   const request = before.metadata.annotations?.[SYNC_REQUESTED_AT];
   if (spec?.syncPolicy !== "Manual" || !request || annotations?.[SYNC_REQUESTED_AT] !== request) return;
   const approval = findNewApproval(before);
-  // A write by a parent or a ReleaseSet is not an edit: it delivers the spec of the commit that the user wants to sync.
+  // Do not count a write by the Release or ReleaseSet that manages this Release as an edit. Such a write delivers the
+  // spec from the very commit that the user wants to sync.
   const isEdited = fieldManager !== APPLY_MANAGER && fieldManager !== SET_MANAGER &&
     !equalJson([spec.source, spec.render ?? {}], [before.spec.source, before.spec.render ?? {}]);
   const approvesEdit = isEdited && approval && !isRenderName(approval.target ?? "");

@@ -101,7 +101,7 @@ function checkObserveOnly(object: JsonObject, old: JsonObject | undefined): Fiel
   const spec = getObject(object, "spec");
   const before = getObject(old ?? {}, "spec");
   if (spec["observeOnly"] !== true || (!old && getRestoreState(object as unknown as Release))) return [];
-  // The request has not been validated yet, so the advice is derived from the stored Release.
+  // Build the error message's advice from the stored Release, because the new object has not been validated yet.
   const isRollback = getObject(spec, "lifecycle")["action"] === "Rollback";
   const advice = before["convertedFrom"] && before["observeOnly"]
     ? `. ${explainRefusedAction(old as unknown as Release, isRollback)}`

@@ -1,11 +1,16 @@
-/** The types that the previews of actions share. A preview tells the user what an action will do. @module */
+/** Types for the previews that tell a user what an action, such as a sync, a pin or a rollback, will do. @module */
 import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
 import type { PlannedRollout } from "../../../shared/api/preview/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 
 export interface PreviewContext {
-  /** The name of the action: the subresource, a `lifecycle` action in lowercase, `unpin`, `pause` or `unpause`. */
+  /**
+   * The name of the action. Usually it is the name of the subresource, such as `sync`. The exceptions are:
+   * - For `lifecycle`, it is the requested action in lowercase, such as `restart`.
+   * - For a DELETE of `pin`, it is `unpin`.
+   * - For a patch of `spec.suspend`, it is `pause` or `unpause`.
+   */
   action: string;
   body: JsonObject;
   query: URLSearchParams;
@@ -23,7 +28,10 @@ export interface PreviewContext {
   rollouts: PlannedRollout[];
 }
 
-/** A set and its Releases, before the controllers have reacted to the action. Each is unset if it cannot be read. */
+/**
+ * A ReleaseSet and its Releases, before the controllers have reacted to the action. A field is undefined if reading it
+ * has failed.
+ */
 export interface SetSnapshot {
   set: ReleaseSet | undefined;
   members: Release[] | undefined;

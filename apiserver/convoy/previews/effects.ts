@@ -33,7 +33,10 @@ export function listNames(releases: readonly Release[]): string {
   return formatNames(releases.map(({ metadata }) => metadata.name).sort());
 }
 
-/** Adds the rollouts to the preview, one for each distinct diff, and warns about the objects that they delete. */
+/**
+ * Adds the rollouts that the action would start to `ctx.rollouts`, and warns about the objects that they would delete.
+ * Releases with identical diffs share one entry.
+ */
 export async function addRollouts(
   ctx: PreviewContext,
   rollouts: readonly (readonly [Release, PlannedRollout])[],
@@ -78,7 +81,7 @@ function readReview(
   return ignoreForbidden(client.raw<{ review: ReleaseReview }>({ method: "GET", path }).then(({ review }) => review));
 }
 
-/** Names the manual changes that are lost when these Releases apply their objects. */
+/** Warns about the drift that these Releases revert when they apply their objects, such as a `kubectl edit`. */
 export async function warnAboutDrift(ctx: PreviewContext, releases: readonly Release[]): Promise<void> {
   const drifted = releases.filter(({ status }) =>
     !status?.conditions?.some(({ type, status }) => type === "InSync" && status === "True")
@@ -96,7 +99,10 @@ export async function warnAboutDrift(ctx: PreviewContext, releases: readonly Rel
   }
 }
 
-/** Names the workloads that a restart covers, or the objects that a confirmed prune deletes. */
+/**
+ * Adds a warning that lists the workloads that a restart affects or, for a sync with `prune: "confirm"`, the objects
+ * that the sync deletes.
+ */
 export async function warnAboutSubjects(ctx: PreviewContext, release: Release): Promise<void> {
   const { action, warn } = ctx;
   const { lifecycle, cluster } = release.spec;

@@ -1,6 +1,6 @@
 /**
- * Previews the holds that keep an action from taking effect on a Release's cluster, such as a pause, and finds the
- * other Releases that wait for this Release.
+ * Warns about anything that keeps an action from taking effect on a Release's cluster, such as a pause or an unready
+ * dependency. Convoy calls these obstacles holds. Also warns about the other Releases that wait for this Release.
  * @module
  */
 import {
@@ -29,8 +29,8 @@ import type { PreviewContext } from "./context.ts";
 import { listNames } from "./effects.ts";
 
 /**
- * Reads the Release's Cluster. Returns undefined if there is none or the user may not read it, which is usual for a
- * Cluster that another namespace has granted.
+ * Reads the Release's Cluster. Returns undefined if there is none or the user may not read it. Users often may not read
+ * a Cluster that belongs to another namespace, even though a Grant lets their Releases deploy to it.
  */
 export async function readCluster({ client }: PreviewContext, release: Release): Promise<Cluster | undefined> {
   if (isHubOnly(release)) return undefined;
@@ -55,7 +55,7 @@ export function describeClusterHold(
   return isRefused ? `reports ${reason}` : undefined;
 }
 
-/** Returns a warning if the Release stores the request but applies nothing now, for example while it is paused. */
+/** Returns a warning if the action is accepted but cannot change the cluster yet, for example because of a pause. */
 export function describeInactive(
   ctx: PreviewContext,
   release: Release,
@@ -79,8 +79,8 @@ export function describeInactive(
   if (hold) return describe(hold, "that is resolved");
   const state = getRestoreState(release);
   const { reason } = findCondition(status?.conditions, "Applied") ?? {};
-  // A Release that was restored from a backup applies nothing while its first rollout is blocked, because it has no
-  // earlier Render to keep applying.
+  // Warn about a Release that was restored from a backup, until its first rollout can run. Unlike other blocked
+  // Releases, it has no earlier manifests that it could apply in the meantime.
   if (!state || (state.checked && (reason === "Progressing" || reason === "Applied"))) return undefined;
   return describe(
     "was restored from a backup",
@@ -89,8 +89,9 @@ export function describeInactive(
 }
 
 /**
- * Returns the holds that would delay the rollout of the Render in `row`, using the controller's own gates.
- * @param isFromSource false for a pinned Render
+ * Returns everything that would delay the rollout of the rendered version `row`, such as an unready dependency. It runs
+ * the same checks as the Release controller.
+ * @param isFromSource true if `row` comes from the Release's source, and false if a pin selects it
  */
 export async function listHolds(
   ctx: PreviewContext,
@@ -103,8 +104,8 @@ export async function listHolds(
   const { metadata, spec, status = {} } = release;
   const { renderRef } = row;
   const isNew = renderRef !== activeRender(status)?.renderRef;
-  // Dependencies and cluster waves delay only the start of a rollout. Reading those other Releases is expensive, so do
-  // it only if a rollout may be about to start.
+  // Read the Releases that this one may wait for (its `dependsOn`, and those with a lower `clusterWave`) only if a
+  // rollout may be about to start. Reading them is expensive, and they cannot delay a rollout that has started.
   const mayWait = ctx.action === "resume" || (isNew && !spec.pin) ||
     (ctx.isDryRun && (spec.dependsOn?.length ?? 0) > 0);
   const read = (): ReturnType<typeof readSurroundings> =>
@@ -120,11 +121,15 @@ export async function listHolds(
   return await listRolloutHolds(context, { rendered, objects: render?.objects ?? [] }, revisions);
 }
 
-/** Warns about the Releases that wait for this one. Pausing it holds their rollouts, and unpausing it frees them. */
+/**
+ * Warns about the Releases that roll out after this one, because they depend on it or have a higher `clusterWave` on
+ * the same cluster. They start no rollout while this Release is paused.
+ */
 export async function warnAboutSuccessors(ctx: PreviewContext, release: Release): Promise<void> {
   const { namespace = "", name } = release.metadata;
   if (isPassive(release)) return;
-  // A command may pause thousands of Releases, so only a dry run searches other clusters for dependents.
+  // Search other clusters for dependent Releases only in a dry run. A real command may pause thousands of Releases, and
+  // each of these requests would list the whole namespace.
   const scope = ctx.isDryRun ? {} : { fieldSelector: `spec.cluster.name=${release.spec.cluster.name}` };
   const { items = [] } = await unlessForbidden(ctx.client.list<Release>(RELEASES, { namespace, ...scope })) ?? {};
   const successors = items.filter((other) =>

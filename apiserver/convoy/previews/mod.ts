@@ -28,7 +28,10 @@ import { previewSetAction } from "./set.ts";
 const LIMIT_MS = 2_000;
 const DRY_RUN_LIMIT_MS = 10_000;
 const SUBRESOURCES = ["sync", "pin", "mutations", "lifecycle", "approve"];
-/** The longest request body that is parsed before authorization. It is enough to identify any action. */
+/**
+ * The size limit for parsing a request body to identify its action. It is small because the request has not been
+ * authorized yet at that point. The bodies of ordinary actions are far shorter.
+ */
 const MAX_BODY_LENGTH = 16_384;
 
 interface PreviewDeps {
@@ -83,7 +86,8 @@ async function handleAction(
   { action, body }: Action,
 ): Promise<ServerResponse> {
   const { resource, namespace, name, query } = info;
-  // The audit log keys authorization decisions by the user object, so the preview's own reads need a copy of it.
+  // Give the preview's own reads a copy of the user. The audit log stores the authorization decision in a WeakMap keyed
+  // by the user object, so with the same object these reads would overwrite the decision for the action.
   const user = { ...request.user };
   const [client, hub] = [user, LOOPBACK_USER]
     .map((identity) => createKubeClient(inProcessTransport(api, identity), { clock })) as [KubeClient, KubeClient];
@@ -129,7 +133,7 @@ async function handleAction(
   };
 }
 
-/** Reads a set and its Releases. This runs concurrently with the action, which does not wait for it. */
+/** Reads a ReleaseSet and its Releases. The action runs concurrently, so the result may already include its write. */
 async function readSet(client: KubeClient, { namespace, name }: RequestInfo): Promise<SetSnapshot> {
   const labelSelector = `${RELEASE_SET}=${setLabel(name)}`;
   const [set, list] = await Promise.all([

@@ -133,8 +133,8 @@ function* listSyncWarnings(release: Release, revision: string): Generator<string
 }
 
 /**
- * Whether a requested rollback has yet to start. This reads the status, because after an unpin the Release has no
- * `spec.pin`, while its status still describes the pin.
+ * Whether a requested rollback has yet to start. It reads `status.pin` instead of `spec.pin` so that it also works for
+ * the preview of an unpin, where `spec.pin` has already been removed.
  */
 function awaitsRollback({ spec: { lifecycle }, status = {} }: Release): boolean {
   if (lifecycle?.action !== "Rollback") return false;
@@ -142,7 +142,10 @@ function awaitsRollback({ spec: { lifecycle }, status = {} }: Release): boolean 
     (status.pin?.since === lifecycle.at && status.pin?.renderRef !== activeRender(status)?.renderRef);
 }
 
-/** Returns the Render that the Release would deploy, and warns about everything that would hold it or a newer one. */
+/**
+ * Returns the rendered version that the Release would run after the action, and warns about everything that would delay
+ * it. For a sync or an unpause of a pinned Release, it also warns about what keeps the newer version waiting.
+ */
 async function selectRender(
   ctx: PreviewContext,
   release: Release,
@@ -152,8 +155,8 @@ async function selectRender(
   const warn = (text: string): void => ctx.warn(`release "${name}": ${text}`);
   const { reason = "", message } = findCondition(status.conditions, "Applied") ?? {};
   const pin = activePin(release, ctx.now);
-  // If the request triggers a fetch, that fetch may find a revision that fixes the last failure. So report the failure
-  // only if no fetch is pending, or in a dry run.
+  // Warn that the newest revision failed to fetch or render only in a dry run, or if no fetch is pending. A pending
+  // fetch, which this request may have triggered, can still find a newer revision that works.
   const isFinal = ctx.isDryRun || pendingFetchRequest(release) === undefined;
   if (isFinal && !pin && UNRENDERED.includes(reason)) {
     warn(`the newest revision cannot be deployed: ${reason}: ${message}`);
@@ -166,22 +169,24 @@ async function selectRender(
   if (!row) return ctx.isDryRun ? void warn("nothing has been rendered yet, so there is no preview") : undefined;
   const explain = async (row: RenderRow, isFromSource: boolean): Promise<Blocked[]> => {
     const holds = await listHolds(ctx, release, cluster, row, isFromSource);
-    // Other warnings already say that a suspended or retired Release applies nothing, so report those holds only for
-    // the pending Render.
+    // Report the reasons Suspended and Retired only for a new version that waits to be deployed (`status.next`). For
+    // any other version, they would repeat the warnings that the Release applies nothing.
     const shown = row === next ? holds : holds.filter(({ reason }) => reason !== "Suspended" && reason !== "Retired");
     for (const { reason, message } of shown) {
       if (isFinal || reason !== "WaitingForSync") warn(`revision ${row.revision} would keep waiting: ${message}`);
     }
     return holds;
   };
-  // A sync that confirms a prune does not ask for a new revision.
+  // A user who unpauses or syncs expects the newest version, so explain why a pinned Release does not deploy it. The
+  // exception is a sync with `prune`, which only decides about pending deletions.
   const asksForNext = ctx.action === "unpause" || (ctx.action === "sync" && !ctx.body["prune"]);
   if (asksForNext && pinned && next && next.renderRef !== pinned.renderRef) await explain(next, true);
   const holds = await explain(row, !pinned);
-  // A wait for other Releases can end at any moment, so the preview treats the rollout as part of this request.
+  // If the rollout waits only for other Releases, preview it as if it started now, because that wait can end at any
+  // time.
   const follows = pinned !== undefined || holds.every(({ reason }) => reasonHas(reason, "waitsForReleases"));
-  // Ignore the annotation that declares a revision to be the fix, because that revision can still contain the changes
-  // that were rolled back.
+  // Warn if the version still has changes that were rolled back, even if the user has declared it to be the fix. To get
+  // that answer from `isRolledBack`, remove the annotation that records the declaration.
   const { [FIX_CONFIRMED]: _, ...annotations } = release.metadata.annotations ?? {};
   const isReturn = row.renderRef !== active?.renderRef &&
     (isRolledBack({ ...release, metadata: { ...release.metadata, annotations } }, row.renderRef) ||

@@ -64,7 +64,10 @@ import {
   listUnpinWarnings,
 } from "./steps.ts";
 
-/** The most Releases whose dependencies and cluster waves are checked. Each check reads its cluster's Releases. */
+/**
+ * The maximum number of Releases whose `dependsOn` and `clusterWave` a preview checks. Each check reads the other
+ * Releases on the same cluster.
+ */
 const MAX_ORDERED = 10;
 
 /**
@@ -74,7 +77,7 @@ const MAX_ORDERED = 10;
 export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, snapshot: SetSnapshot): Promise<void> {
   const { action, body, warn, now } = ctx;
   const { set: before = set, members } = snapshot;
-  // A sync with `retry: false` only fetches the sources on behalf of another command, so it needs no preview.
+  // A sync with `retry: false` needs no preview. Commands such as `convoy wait` send it only to fetch the sources.
   if (action === "pause" || body["retry"] === false) return;
   if (set.spec.suspend) {
     warn(`no Release changes until "convoy unpause releaseset/${set.metadata.name}${formatNamespaceFlag(set)}"`);
@@ -132,12 +135,12 @@ export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, sna
       : `the next opens at ${new Date(opensAt).toISOString()}`;
     warn(`${describeStep(set, step)} waits for a window, and ${when}`);
   }
-  // Only Releases that wait for a revision can change. The others already have what their step deploys.
+  // Consider only the Releases for which the set has announced a next revision. The others are up to date.
   const outdated = members?.filter(readAwaitedRevision);
   const free = warnAboutMembers(ctx, set, steps, outdated, clusters, false);
   if (!ctx.isDryRun || action === "sync" || action === "unpin") return;
   const changing = selectMembers(set, steps, outdated);
-  // The preview of an approval lists no rollouts, because the approval's own report shows the changes.
+  // Add diffs only for an unpause. The user who approves a revision is shown its changes separately.
   if (action === "unpause") {
     await addMemberRollouts(ctx, changing, (one) => readAwaitedRevision(one)?.preview?.renderRef);
   }
@@ -192,7 +195,8 @@ async function previewPins(
   if (unfinished.length > 0) {
     warn("the last rollback has not finished, so this one repeats it. To go further back, name the revision");
   } else if (isRollback && equalJson(before.spec.pins, set.spec.pins)) {
-    // The snapshot already has the new pins, so planning from it would describe the next rollback, not this one.
+    // The concurrent read of `before` came too late and already has this request's pins. A rollback that is computed
+    // from it would go one revision too far back.
     return warn("this preview is incomplete, because the set could not be read before the rollback");
   }
   const rollback = isRollback && planRollback(before, step, ctx.now, revision);
@@ -230,8 +234,8 @@ function selectMembers(set: ReleaseSet, steps: readonly number[], members: reado
 }
 
 /**
- * Warns about the Releases of these steps that are held and do not change now, and about the Clusters on which no
- * Release is created. Returns the Releases that are not held.
+ * Warns about the Releases in `steps` that cannot change now, for example because they are paused or pinned, and about
+ * the Clusters on which the set cannot create a Release. Returns the Releases in `steps` that can change.
  */
 function warnAboutMembers(
   ctx: PreviewContext,
@@ -275,7 +279,7 @@ function warnAboutMembers(
   return groups.get(undefined) ?? [];
 }
 
-/** Names the Releases whose dependencies or lower cluster waves are not ready. */
+/** Warns about each Release that would wait for a dependency, or for a Release with a lower `clusterWave`. */
 async function warnAboutOrder({ client, warn }: PreviewContext, members: readonly Release[]): Promise<void> {
   const describeUnready: DescribeUnready = (other, until) => describeNotReady(readReleaseState(other), until);
   const ordered = members.filter(({ spec }) => spec.dependsOn?.length || spec.clusterWave > 0);

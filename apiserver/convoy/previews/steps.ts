@@ -47,8 +47,10 @@ export function* listPinWarnings(set: ReleaseSet, { step, revision, expiresAt }:
 }
 
 /**
- * Names the clusters that a rollback treats differently from the rest of their step: they return to another revision,
- * are not affected, or were already rolled back automatically.
+ * Yields a message for each group of clusters that a rollback treats differently from the rest of their step:
+ * - clusters that return to a different revision
+ * - clusters that are not rolled back, because the last change did not affect them
+ * - clusters that Convoy has already rolled back automatically
  */
 export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned }: SetRollback): Iterable<string> {
   for (const { clusters, revision } of exceptions) {
@@ -65,8 +67,9 @@ export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned 
 }
 
 /**
- * Returns the warnings for an unpin. They say whether the steps that were rolled back will deploy the revision that the
- * user declares as the fix or, if there is none, the newest revision.
+ * Returns the warnings for an unpin. For the steps that were rolled back, they say whether a revision will be deployed
+ * again. That is the revision in the query parameter `revision`, which the user declares to fix the problem. Without
+ * the parameter, it is the newest revision.
  */
 export function listUnpinWarnings(
   { query, now }: PreviewContext,
@@ -109,8 +112,8 @@ function describeNewest(set: ReleaseSet, step: number): string {
 }
 
 /**
- * Returns a warning if a step has deployed nothing yet, but one of its clusters has objects of an earlier Release. The
- * step's diff starts from nothing, so it shows those objects as added.
+ * Returns a warning if a step has deployed nothing yet, but one of its clusters has objects that an earlier Release
+ * left behind. The step's diff has no deployed version to compare with, so it shows those existing objects as added.
  */
 export function describeTakeover(set: ReleaseSet, step: number, clusters: readonly Cluster[]): string | undefined {
   const { namespace = "", name } = set.metadata;
@@ -125,7 +128,10 @@ export function describeTakeover(set: ReleaseSet, step: number, clusters: readon
     `added. A Release that would change them waits for "convoy sync --rebuilt${formatNamespaceFlag(set)}"`;
 }
 
-/** Yields what an approver should know about the revision, and what the step needs besides this request. */
+/**
+ * Yields the warnings for an approval: the revision's risks, such as undoing a rollback, and anything that still delays
+ * the step after the approval, such as a pin or an earlier step that has not passed.
+ */
 export function* listApprovalWarnings(
   { body, now }: PreviewContext,
   before: ReleaseSet,

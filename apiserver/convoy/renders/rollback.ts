@@ -40,13 +40,16 @@ import { negotiateFormat, streamResponse } from "./output_format.ts";
 export interface RollbackPreview {
   /** The name of the Release. */
   name: string;
-  /** The earlier Render that the Release returns to. It is unset if that Render is no longer retained. */
+  /** The name of the Render object with the manifests to return to. It is unset if that object is no longer stored. */
   renderRef?: string | undefined;
-  /** The Secrets that go back to an earlier value: referenced ones, and objects of the Render. */
+  /**
+   * The Secrets whose values differ between the two versions: those among the rendered manifests, and those that the
+   * Release's spec references, for example for Helm values.
+   */
   secrets: string[];
   /** The Secret keys that keep their live values because the chart reads them from the cluster, each as `name (keys)`. */
   keptSecrets?: string[];
-  /** The workloads whose configuration goes back without a restart, each as `Kind/name`. */
+  /** The workloads whose ConfigMaps or Secrets the rollback reverts without restarting their Pods, as `Kind/name`. */
   unrestarted?: string[];
 }
 
@@ -118,13 +121,15 @@ async function describeReturn(
   );
   const written = [...selectManagedObjects(to.objects), ...hooks.map(({ object }) => object)]
     .filter((object) => !findSkipMarker(object, object));
-  // A Secret value stays as it is, unless the active Render supplies a different one, which the rollback reverts.
+  // A Secret key that the earlier version reads from the cluster keeps its live value. The exception is a key for which
+  // the running version has a different value, because the rollback reverts that value.
   const stays = (value: ClusterValue): boolean =>
     [undefined, readValue(to.objects, value)].includes(readValue(from.objects, value));
   const whole = to.clusterValues?.filter((value) => !value.spans && stays(value)) ?? [];
   const keptSecrets = [...Map.groupBy(whole, ({ secret }) => secret.split("/")[1])]
     .map(([name, values]) => `${name} (${values.map(({ key }) => key).join(", ")})`);
-  // A rollback restarts a workload whose configuration changes, even if the Renders have no configuration digests.
+  // Do not list a workload that Convoy is set to restart when its ConfigMaps or Secrets change. The rollback restarts
+  // it even if the Pod templates of both versions lack the `config-digest` annotation that usually causes the restart.
   const unrestarted = explainUnreadConfig(
     from.objects,
     to.objects,
@@ -139,11 +144,11 @@ async function describeReturn(
 }
 
 /**
- * Lists the Releases that a rollback changes.
- * @param step the step to roll back. By default, all steps
- * @param revision the revision to pin. By default, each cluster returns to what it ran before
- * @param options.members the Releases of the set, if they have been read
- * @param options.isRollback whether `revision` is the target of a rollback, as opposed to an ordinary pin
+ * Returns a preview for each Release of the set that a rollback, or a pin to an older revision, changes.
+ * @param step the step to roll back or pin. By default, all steps
+ * @param revision the revision to return to. By default, each cluster returns to what it ran before
+ * @param options.members the Releases of the set, if the caller has already read them
+ * @param options.isRollback true for a rollback, where some clusters can have their own target, and false for a pin
  * @throws StatusError 400 if the set cannot be rolled back
  */
 export async function previewSetRollback(

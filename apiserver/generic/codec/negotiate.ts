@@ -12,7 +12,7 @@ export interface ResponseFormat {
   yaml: boolean;
   /** Omits managedFields, which are half of an object, from lists, watch events and the responses to writes. */
   dropManagedFields?: true;
-  /** Adds the hidden columns to a Table. */
+  /** Whether a Table includes the columns marked `isHidden`. Clients request this with `columns=all` in Accept. */
   allColumns?: true;
 }
 

@@ -69,7 +69,9 @@ export class NamespaceWorker {
     });
   }
 
-  /** Lists the objects that a terminating namespace waits for in its `NamespaceContentRemaining` condition. */
+  /**
+   * Sets a terminating namespace's `NamespaceContentRemaining` condition, which names the objects that remain in it.
+   */
   async #reportRemaining(name: string): Promise<void> {
     const remaining = this.#terminating.get(name);
     if (!remaining?.size) return;

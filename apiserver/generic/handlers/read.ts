@@ -203,7 +203,8 @@ export async function listObjects(
         ...(after === undefined ? {} : { after }),
         ...(limit > 0 ? { limit: selector ? Math.max(limit, 500) : limit } : {}),
         ...(listRevision === undefined ? {} : { revision: listRevision }),
-        // A summary has only some metadata, so it cannot be used with `selector.filter`, which reads other fields.
+        // Let the store test the labels on a cached summary of each object, so that it decodes only the objects that
+        // match. This is not possible with `selector.filter`, which reads fields that the summary lacks.
         needsValue: selector?.labels.length && !selector.filter
           ? (summary) => matchesSummary(selector, summary)
           : undefined,

@@ -37,7 +37,10 @@ export interface Rollout {
   complete: boolean;
   /** The pods that have exited or were deleted since then, by name. A deleted one is down once it has been recreated. */
   disrupted?: Map<string, "Deleted" | "Down">;
-  /** Whether the status is counted from the pods, because a lost node has kept the workload from being complete. */
+  /**
+   * Whether the workload's status is computed from its Pods instead of from `readyAt`. This is the case from the time
+   * that one of its Pods is on a lost node until all its Pods are updated and ready again.
+   */
   countsPods?: boolean;
 }
 

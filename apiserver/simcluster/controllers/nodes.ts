@@ -52,8 +52,8 @@ export async function followNode(pod: JsonObject, ctx: SimContext): Promise<bool
 
 /**
  * Rolls out a workload that has Pods on a lost node. Replaces as many outdated Pods as `maxUnavailable` allows, and
- * returns the numbers of ready and updated Pods. Returns undefined if the workload has had no Pod on a lost node since
- * it was last complete, in which case timers decide its status.
+ * returns the numbers of ready and updated Pods. Returns undefined if no Pod has been on a lost node since all Pods
+ * were last updated and ready. The caller then derives the status from the simulated delays, as usual.
  */
 export async function rollAroundLostPods(
   owner: JsonObject,

@@ -8,12 +8,15 @@ import { GROUP, RELEASES } from "../../../shared/api/mod.ts";
 import { summarize } from "../cache/mod.ts";
 import type { ListOptions, StoredValue } from "../contract.ts";
 
-/** Only Releases are summarized, because every request about a ReleaseSet lists its Releases by label. */
+/**
+ * The key prefix of Releases, the only kind that is summarized. Releases are listed by label far more than other kinds,
+ * because that is how each request about a ReleaseSet finds the set's Releases.
+ */
 const PREFIX = `/${GROUP}/${RELEASES.plural}/`;
 /** The size limit of the cache, in characters. It holds the summaries of about 30,000 Releases. */
 const MAX_SIZE = 8 * 2 ** 20;
 
-/** Returns the value of a listed row, or its summary. */
+/** Returns a stored object's JSON by calling `decode`, or its cached summary if the list does not need the object. */
 export type ValueReader = (key: string, revision: number, decode: () => string) => string;
 
 export class Summaries {

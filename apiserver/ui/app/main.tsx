@@ -22,7 +22,8 @@ takeTokenFromLink();
 addEventListener("hashchange", takeTokenFromLink);
 if (location.pathname === CALLBACK_PATH) {
   const returnTo = findReturnAddress();
-  // The Back button can return to this address after the sign-in. Do not finish the sign-in again in that case.
+  // Skip the OIDC code exchange if the user is already signed in and no new sign-in has started. That happens when the
+  // Back button returns to the callback URL.
   if (isSigningIn() || !currentSession()) {
     await finishOidcSignIn().then(signIn, (error) => signOut(`Cannot sign in: ${describeOidcError(error)}`));
   }

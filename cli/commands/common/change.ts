@@ -88,15 +88,16 @@ interface SendOptions {
   dryRun?: boolean | undefined;
   overrideFreeze?: string | undefined;
   /**
-   * The value of `--output`. With `name`, the command does not print the object, so a dry run asks the server to add a
-   * `preview` to the response.
+   * The value of `--output`. If it is `name`, the command describes a dry run in words instead of printing the object.
+   * For that description, the request asks the server to add the predicted changes (`preview`) to its response.
    */
   output?: string;
 }
 
 /**
- * Sends a request to an action subresource, with the flags `--dry-run` and `--override-freeze`.
- * @param report receives what the server says that the action will do
+ * Sends a request to a subresource that performs an action, such as `pin`. The flags `--dry-run` and
+ * `--override-freeze` become query parameters of the request.
+ * @param report receives the server's notes and warnings about what the action will do
  */
 export function sendAction<T>(
   client: KubeClient,
@@ -118,7 +119,10 @@ export function sendAction<T>(
   });
 }
 
-/** Pauses or unpauses an object, with the flags `--dry-run` and `--reason`. */
+/**
+ * Pauses or unpauses an object by patching `spec.suspend`. It honors `--dry-run`, and stores `--reason` as an
+ * annotation.
+ */
 export function sendPause<T>(
   client: KubeClient,
   { resource: { group, version, plural }, namespace, name }: Target,

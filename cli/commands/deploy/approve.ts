@@ -255,7 +255,10 @@ async function describeChanges(
   }
 }
 
-/** Formats the details of an approval or a skip: the step, the revision, what that includes, and the clusters. */
+/**
+ * Formats the table that describes an approval or a skip. Its rows show the step, the revision, the earlier commits or
+ * revisions that are deployed along with it, the revision that it replaces, and the step's clusters.
+ */
 function listDetails(
   set: ReleaseSet,
   { step, revision }: StepRevision,

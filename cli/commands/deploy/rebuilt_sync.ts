@@ -1,6 +1,7 @@
 /**
- * Implements `convoy sync --rebuilt`. After a hub is rebuilt without a backup, each Release waits before it changes
- * objects that the old hub deployed. This command shows those changes and approves them.
+ * Implements `convoy sync --rebuilt`. If Convoy's installation (the hub) is lost and set up again without a backup,
+ * each Release waits for an approval before it changes objects that the old installation deployed. This command shows
+ * those changes and approves them.
  * @module
  */
 import { type Release, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
@@ -20,7 +21,8 @@ import { diff } from "../inspect/diff.ts";
 const REPEAT = "If more Releases report WaitingForSync later, run this command again";
 
 /**
- * Prints what each waiting Release would change, asks for confirmation, and approves exactly the printed Renders.
+ * Prints what each Release that waits for this approval would change, and asks for confirmation. The approval names the
+ * Render (the snapshot of manifests) that was printed, so it does not extend to a commit that arrives later.
  * @throws UsageError, Error
  */
 export async function syncRebuilt(
@@ -62,8 +64,8 @@ export async function syncRebuilt(
 }
 
 /**
- * Approves the pending Render of each Release. It sends all requests before it waits for any rollout, and one failure
- * does not stop the others.
+ * Approves the manifests that each Release waits to deploy (`status.next`). It sends all requests before it waits for
+ * any rollout, and one failure does not stop the others.
  * @throws ExitCodeError
  */
 async function approveAll(

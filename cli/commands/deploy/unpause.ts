@@ -148,8 +148,9 @@ export async function printUnpausePreview(api: ApiConnection, planned: Pausable,
 }
 
 /**
- * Describes what would happen to a Release once its Cluster is unpaused or unfrozen, using the controller's gates.
- * @param cluster the Cluster as it would be after the request
+ * Describes what would happen to a Release once its Cluster is unpaused or unfrozen. It runs the same checks as the
+ * controller to find out whether something else would still block the rollout.
+ * @param cluster the Cluster as it would be once it is unpaused or unfrozen
  */
 async function describePending(api: ApiConnection, stored: Release, cluster: Cluster): Promise<string | undefined> {
   const { spec, status = {} } = stored;
@@ -159,7 +160,7 @@ async function describePending(api: ApiConnection, stored: Release, cluster: Clu
   if (!revision) {
     return applied?.reason === "Frozen" ? applied.message : status.source ? undefined : "it is not deployed yet";
   }
-  // Dependencies are ignored here, because the same request may unblock them too.
+  // Ignore `dependsOn`, because unpausing or unfreezing the Cluster may also unblock the Releases that it names.
   const release = { ...stored, spec: { ...spec, dependsOn: [] } };
   const context = createHoldContext(api.client, release, api.clock.now(), isolateRelease(api.client, release, cluster));
   const rendered = { renderRef: "", ...status.next, revision, digest: "" };

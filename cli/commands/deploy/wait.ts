@@ -121,7 +121,10 @@ export function addWait(program: Command, io: CommandIo): void {
     });
 }
 
-/** Says who deploys the applications that a following root has not taken over. */
+/**
+ * For a Release that follows an Argo CD or Flux repository, says whether that tool still deploys the applications that
+ * have not been switched to Convoy.
+ */
 async function describeObserved({ client }: ApiConnection, { metadata, spec }: Release): Promise<string> {
   const tool = TOOL_NAMES[spec.render.convert!.tool];
   const query = { namespace: metadata.namespace!, labelSelector: `${OWNER_LABEL}=${metadata.uid}` };

@@ -157,7 +157,7 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
     });
 }
 
-/** Compares two states of a Release, as `convoy diff` does. */
+/** Computes the result of `convoy diff` for one Release. `options` selects the old and the new side of the diff. */
 export async function diff(
   convoy: ApiConnection,
   name: string,

@@ -1,4 +1,8 @@
-/** Lists the commits that have changed the Render of an application that Convoy only observes. @module */
+/**
+ * Lists the commits that have changed the rendered manifests of an application that Argo CD or Flux deploys, and that
+ * Convoy only compares with the cluster.
+ * @module
+ */
 import { listAttempts } from "../../../shared/api/history/mod.ts";
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
@@ -12,7 +16,10 @@ export type ObservedChange = NonNullable<NonNullable<ReleaseStatus["next"]>["cha
   result: "Observed" | "Rejected";
 };
 
-/** Returns the changes, oldest first. The first Render is named after the commit at which the observation began. */
+/**
+ * Returns the changes, oldest first. The state in which Convoy first saw the application counts as a change too, and is
+ * attributed to the commit at which Convoy began to observe it.
+ */
 export async function listObservedChanges(client: KubeClient, release: Release): Promise<ObservedChange[]> {
   const attempts = listAttempts(release).filter(({ results }) => results[0] === "Observed").slice(-MAX_CHANGES);
   const changes = await mapLimit(attempts, async (attempt): Promise<ObservedChange[]> => {
@@ -20,7 +27,7 @@ export async function listObservedChanges(client: KubeClient, release: Release):
     const recorded = attempt === attempts.at(-1) ? release.status?.next?.changedBy : undefined;
     if (recorded) return [{ ...recorded, result }];
     // The Release records the head commit of each fetch, which may be another team's unrelated commit. So look up the
-    // commit that actually changed the Render.
+    // commit that actually changed the application's rendered manifests.
     return await mapLimit(attempt.first, async (revision) => ({
       revision,
       ...(await resolveCommit(client, release, revision))?.changedBy,

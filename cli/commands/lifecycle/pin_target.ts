@@ -4,7 +4,7 @@ import { matchesRevision, type Release } from "../../../shared/api/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { resolveRenderCommit } from "../../wait/commit.ts";
 
-/** The values of `--revision` that select a Render by its position. */
+/** The keywords that `--revision` accepts in place of a commit, a version or the name of a Render. */
 const POSITIONS = ["applied", "latest", "previous", "next"];
 
 /** Resolves the value of `--revision` to the field that the subresource `pin` takes: `revision` or `renderRef`. */
@@ -16,15 +16,16 @@ export async function resolvePinTarget(
   const release = await client.raw<Release>({ method: "GET", path });
   const { status = {} } = release;
   const ref = await resolveRenderCommit(client, release.metadata, text);
-  // The pending Render cannot be pinned. It has the same revision as a retained Render if only an image or a value is
-  // new. So hide the pending Render from the search if a retained Render matches.
+  // Only a Render (a snapshot of manifests) in `status.renders` can be pinned, and not the one that waits to be
+  // deployed (`status.next`). Both can have the same revision, if only an image or a value has changed. So if a Render
+  // in `status.renders` matches, hide `status.next` from `findRender`.
   const isRetained = status.renders?.some(({ revision }) => matchesRevision(revision, ref));
   const { renderRef, revision, valuesRevision, images } = findRender(
     isRetained ? { ...release, status: { ...status, next: undefined } } : release,
     ref,
   );
-  // One revision can have several Renders, with different values, images or settings. A pin to a revision selects the
-  // newest of them, so any other one must be pinned by its name.
+  // One revision can have several Renders, with different values, images or settings. If a pin names only the revision,
+  // the server selects the newest of them. To pin any other one, the request must name its `renderRef`.
   const isNewest = status.renders?.findLast((row) => row.revision === revision)?.renderRef === renderRef;
   const namesRevision = !POSITIONS.includes(text) && !text.startsWith("sha256-") &&
     !renderRef.startsWith(`sha256-${text}`);

@@ -95,7 +95,7 @@ export function rollBackSets(selection: Selection, options: PinOptions, io: Comm
   });
 }
 
-/** Returns the set once its status describes the steps of its spec. */
+/** Returns the ReleaseSet, after waiting for the controller to process any recent edit of its steps. */
 async function awaitPinnable(set: ReleaseSet, { api, client, timeoutMs }: SetRequestContext): Promise<ReleaseSet> {
   if (set.spec.items?.pullRequests) throw new Error(`Cannot hold ${formatSet(set)}: ${ENVIRONMENT_PIN_ERROR}`);
   if (!hasUnseenSteps(set)) return set;

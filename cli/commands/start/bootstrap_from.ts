@@ -160,7 +160,8 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   const kept = isToolGone && existing && path === storedPath && await readStoredObjects(client, existing);
   if (kept) live = { ...live, objects: [...kept, ...live.objects] };
   const entries = new EntryPoints({ ...request, path }, live);
-  // On a read-only Cluster, unreadable Secrets get no warning here, because the summary mentions them.
+  // Do not warn about unreadable Secrets if the credentials are those of a read-only Cluster, which may never read
+  // Secrets. `describeReadOnly` explains the consequences later in the output.
   warnAboutUnreadable([...live.unreadable.keys()].filter((name) => !lacksSecrets || !/^Secret\b/.test(name)), io);
   const hasSubmodules = tool === argocd;
   const source = await planSource(api, {
@@ -233,9 +234,11 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
 }
 
 /**
- * Returns the entry points that are stored in a root Release, with the hidden values from its Secret filled in. After a
- * finished migration, Argo CD or Flux may be uninstalled, so this can be the only copy. Returns undefined if the
- * migration is not finished, or if no value is hidden.
+ * Returns the Argo CD or Flux objects, such as the top Application, that an earlier `convoy bootstrap` has copied into
+ * the Release's `spec.render.convert.objects`. The values that `splitSettings` moved to a Secret are filled in again.
+ * After a finished migration, Argo CD or Flux may be uninstalled, so this can be the only copy of those objects.
+ *
+ * Returns undefined if the migration is not finished, or if no value was moved to the Secret.
  */
 async function readStoredObjects(client: KubeClient, { metadata, spec }: Release): Promise<JsonObject[] | undefined> {
   const settings = spec.render.convert!;
@@ -302,8 +305,10 @@ function warnAboutUnreadable(unreadable: readonly string[], io: CommandIo): void
 }
 
 /**
- * Moves the entry point's values that do not occur in the Git repository out of the root's settings and into a Secret,
- * because they may be credentials.
+ * Splits `found` into the settings for the Release's `spec.render.convert` and a Secret. `found` contains Argo CD or
+ * Flux objects that were copied from the cluster, such as the top Application. If a value in them, such as a Helm
+ * value, does not occur in the Git repository, it may be a credential. It goes to the Secret, and leaves a placeholder
+ * behind.
  */
 async function splitSettings(
   found: ConvertSettings,
@@ -316,8 +321,9 @@ async function splitSettings(
   await using stack = new AsyncDisposableStack();
   const { switched = [], finished, computed, plugins: stored } = existing?.spec.render.convert ?? {};
   if (stored || plugins) found = { ...found, plugins: { ...stored, ...plugins } };
-  // Hiding a value is risky once Convoy deploys applications. A template that compares the value could stop generating
-  // an application, which Convoy would then uninstall.
+  // Once Convoy deploys applications, a value may move to the Secret only if that changes no application. A template
+  // that tests the value would see the placeholder, and could stop generating an application, which Convoy would then
+  // uninstall.
   const isDeploying = switched.length > 0 || finished !== undefined;
   const { settings, values, readable, lacking = [] } = await extractEntryValues(found, live.objects, async () => {
     const files = checkout ?? await cloneRepository(stack, remote, found.revisions.find((name) => name !== "HEAD"));
@@ -406,7 +412,8 @@ async function exportObjects(request: Request, options: FromOptions, io: Command
   if (!branch) throw new UsageError("Cannot export without the name of the branch to follow: pass --branch NAME");
   const url = git ?? (secret ? removeCredentials(remote) : toTokenUrl(remote));
   const [, name] = deriveSourceNames(url, branch);
-  // Without a checkout, the default branch is not known, so HEAD is assumed to mean the selected branch.
+  // The last argument says whether the revision `HEAD` in an Argo CD or Flux object means `branch`. Assume that it does
+  // if the repository's default branch (`head`) is unknown, as it is without a checkout.
   const found = entries.buildSettings(url, branch, branch === (head ?? branch));
   const { settings, secret: values } = await splitSettings(found, live, request, namespace, io);
   if (values) {

@@ -180,7 +180,7 @@ Promoting the application checkout through staging, which takes about half a min
     .catch((error) => `Cannot prepare the promotion: ${error.message}`)
     .then(async (text) => {
       if (options.signal.aborted) return;
-      // The Plan is created after the promotion, whose commit would otherwise make it outdated.
+      // Create the Plan only after `preparePromotion`, which adds a commit that would make an existing Plan outdated.
       const plan = await planDemoBranch(running.admin!, NAMESPACE, ui.url)
         .catch((error) => `Cannot prepare the plan: ${error.message}`);
       if (!options.signal.aborted) print(`${plan}\n${text}`);

@@ -22,15 +22,15 @@ import { type GitEntry, SUBMODULE, SYMLINK } from "./working_changes.ts";
 const UNSAFE_PATH = /(^|\/)(\.{0,2}|\.git)(\/|$)/i;
 
 /**
- * Converts the files that Git lists to the entries of an artifact's tree, and reads their content when a render needs
- * it. The hash of each entry is its Git blob ID.
+ * Converts the files that Git lists to `TreeEntry` values, the form in which the artifact store keeps a source's files.
+ * It reads a file's content only when it is needed. The `sha256` field of each file holds its Git blob ID.
  */
 export class CloneFiles implements AsyncDisposable {
   readonly objects: ObjectReader;
   readonly #submodules = new Map<string, ObjectReader | undefined>();
   /**
-   * Functions that read the blobs which the main repository lacks, such as edited files and those of submodules, by
-   * blob ID.
+   * Maps a blob ID to a function that reads its content. It has the blobs that are not in the clone's own object
+   * database, such as edited files and the files of submodules.
    */
   readonly #elsewhere = new Map<string, () => Uint8Array | Promise<Uint8Array>>();
   /** The results of `buildEntries`, which are kept so that an error can name the path of a missing blob. */
@@ -47,7 +47,11 @@ export class CloneFiles implements AsyncDisposable {
     return await (this.#elsewhere.get(id)?.() ?? this.#readBlob(this.objects, id));
   }
 
-  /** Returns sorted entries. Includes the submodules that are checked out, and lists the others as skipped. @throws Error */
+  /**
+   * Returns the entries for `listed`, sorted by path. A submodule that is checked out is replaced with its files. The
+   * other submodules are named in an extra file at the path `SKIPPED_SUBMODULES`.
+   * @throws Error if a submodule lacks the required commit, or the target of a symlink cannot be read
+   */
   async buildEntries(listed: readonly GitEntry[]): Promise<TreeEntry[]> {
     const entries: TreeEntry[] = [];
     const skipped = new Map<string, string>();

@@ -55,8 +55,9 @@ export async function findBase(git: Checkout, named: string | undefined): Promis
       : `Correct it, or run "${fetch}"${isBareName ? ` and, for a branch, pass "--base ${remote}/${ref}"` : ""}`;
     throw new Error(`Cannot find --base ${JSON.stringify(ref)}: the clone has no such commit. ${fix}`);
   }
-  // Prefer the merge base to the branch's tip. Newer commits on the branch would look like changes that the working
-  // tree reverts.
+  // Compare with the merge base instead of `tip`. Otherwise newer commits on the branch would look like changes that
+  // the working tree reverts. A shallow clone may lack the merge base. There, fall back to `tip` if it is a parent of
+  // HEAD, or if the user has named it by its hash.
   const isExact = parents.includes(tip) || (/^[0-9a-f]{7,}$/.test(ref) && tip.startsWith(ref));
   const baseCommit = await git.read("merge-base", tip, headCommit).catch(() => isShallow && isExact ? tip : undefined);
   git.signal.throwIfAborted();

@@ -1,5 +1,6 @@
 /**
- * Opens a clone with untrusted files. Git is configured to run no programs for them and to fetch nothing.
+ * Opens a clone whose files are not trusted, such as the checkout of a pull request. Git is configured to fetch
+ * nothing, and to run no filter program that a `.gitattributes` file selects.
  * @module
  */
 import { existsSync, realpathSync } from "node:fs";
@@ -24,7 +25,8 @@ export interface Clone {
  */
 export async function openClone(folder: string, signal: AbortSignal): Promise<Clone> {
   const root = findRoot(folder);
-  // Changing the PATH of the whole process also protects the git that downloads run, and Docker's credential helpers.
+  // Change the PATH of the whole process, so that it also applies to the programs that downloads start later: git and
+  // Docker's credential helpers.
   process.env["PATH"] = listTrustedFolders(root).join(delimiter);
   const env = {
     GIT_NO_LAZY_FETCH: "1",

@@ -29,7 +29,11 @@ export interface GitEntry {
   mode: string;
   id: string;
   path: string;
-  /** Returns the entry's content. It is set only if the main repository lacks that content. @throws ArtifactError */
+  /**
+   * Returns the entry's content. It is set only if the content is not read from the clone's own object database, as for
+   * an edited file or a file in a submodule.
+   * @throws ArtifactError
+   */
   read?(): Uint8Array | Promise<Uint8Array>;
 }
 
@@ -37,8 +41,9 @@ export interface GitEntry {
 type Candidate = GitEntry & { newId?: string };
 
 /**
- * Maps each path that may differ from the commit to its entry in the working tree, or to undefined if it was removed.
- * @throws Error
+ * Compares the working tree with `commit`. Maps each path that may differ to its entry in the working tree, or to
+ * undefined if it was removed.
+ * @throws Error if no files are checked out, there are merge conflicts, or a file name is not UTF-8
  */
 export async function readWorkingChanges(
   clone: Clone,
@@ -103,8 +108,9 @@ async function readFiles(clone: Clone, objects: ObjectReader, files: Candidate[]
     const { size, mtimeMs } = lstatSync(join(git.root, file.path));
     const filter = filters.get(file.path);
     if (filter !== undefined) {
-      // Git may list an unchanged file as modified. If the file is as new as the index, Git compares its content, which
-      // can differ because the filter is turned off. So compare the time and size with those in the index.
+      // Treat a file with a Git filter, such as git-crypt, as unchanged if its modification time and size match the
+      // index. Git itself may list it as modified: if the file was written at the same time as the index, Git compares
+      // the content, which differs from the stored blob because `openClone` has turned the filters off.
       const isUntouched = stamps!.get(file.path) === `${Math.floor(mtimeMs)} ${size}`;
       entries.push(isUntouched ? file : await readFilteredFile(git, file, filter, commit));
     } else if (size > defaultLimits.fileBytes && !file.id) {
@@ -131,7 +137,7 @@ async function readEditedFile(objects: ObjectReader, file: Candidate, id: string
   if (size > defaultLimits.fileBytes) return withContent(file, createOversizedPointer(id, size), id);
   const raw = readFileSync(diskPath);
   if (hashBlob(raw, id) === id) return { ...file, id, read: () => raw };
-  // Git keeps the line endings of a file that was committed with CRLF.
+  // If the stored version of the file has CRLF line endings, `git add` does not convert the edited version to LF.
   const stored = file.id && await objects.read(file.id);
   if (stored instanceof Buffer && stored.includes("\r\n")) return withContent(file, raw, id);
   const converted = Buffer.from(raw.toString("latin1").replaceAll("\r\n", "\n"), "latin1");
@@ -176,8 +182,9 @@ function withContent(file: Candidate, data: Uint8Array, anyId: string): GitEntry
 }
 
 /**
- * Returns an entry whose `read` throws. The file on disk may be plaintext that Git would store encrypted, so it is not
- * used. The plan goes on, and only the applications that read the file are not checked.
+ * Returns an entry whose `read` throws, for a file that `git add` would convert in a way that Convoy cannot reproduce.
+ * The file on disk is not used instead, because it may be plaintext that Git would store encrypted. The plan continues,
+ * and reports the applications that read the file as not checked.
  */
 function withoutContent(file: Candidate, id: string, cause: string): GitEntry {
   const message = `Cannot read the modified file "${file.path}": ${cause}. Run "git add ${quoteForShell(file.path)}"`;

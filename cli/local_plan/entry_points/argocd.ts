@@ -29,27 +29,33 @@ const TEMPLATE_NAME = /^kind: Application\w*\s+metadata:\n(?:[ {].*\n)*? {2}name
 interface Start {
   /** The path of the entry point: a file, an overlay's folder, a chart's folder or a chart's values file. */
   path: string;
-  /** The nodes of the ArgoGraph that the entry point applies directly. */
+  /** The paths of the files and charts with Argo CD objects that the entry point applies directly. */
   nodes: string[];
   /**
-   * The `spec.source` of the generated Application that stands for `kubectl apply` or `helm install` of the entry
-   * point.
+   * The `spec.source` of an Application that renders the entry point. Convoy generates this Application to simulate the
+   * user's `kubectl apply` or `helm install`.
    */
   source?: JsonObject;
-  /** Objects that are used instead of a generated Application, because they apply themselves or are not in Git. */
+  /**
+   * The objects to start from. If they are set, no Application is generated. They come from `--with`, or are an
+   * Application in Git whose source includes the entry point itself.
+   */
   objects?: JsonObject[];
   /** For a chart, the namespace of its Helm release. */
   target?: string | undefined;
 }
 
 interface Side extends Start {
-  /** All nodes that the entry point applies, directly or through its Applications. */
+  /** The paths that the entry point applies, directly or through its Applications. Its own path is included. */
   reached: Set<string>;
-  /** The objects of those nodes, as they are written. */
+  /**
+   * The objects in `objects`, and the Argo CD objects in the `reached` files as Git has them, without any rendering.
+   */
   written: JsonObject[];
   /**
-   * Keys of the Applications and ApplicationSets that the entry point reaches, mostly their kind and name. Two entry
-   * points that share a key must belong to different clusters.
+   * Identifies the Applications and ApplicationSets in the `reached` paths, with keys such as `Application web`. A
+   * chart or an unparsable file also adds its path as a key. Two entry points that share a key are taken to belong to
+   * different clusters, because one Argo CD cannot have the same Application twice.
    */
   keys: Set<string>;
 }
@@ -57,9 +63,10 @@ interface Side extends Start {
 type Pair = { path: string } & Partial<Sides<Side>>;
 
 /**
- * Returns one installation of Argo CD for each cluster that the repository has entry points for.
- * @param given the objects of `--with`, which are not in Git
- * @param mentioned the paths that the change edits or the user selects
+ * Finds the entry points of Argo CD, and returns one `Installation` for each cluster that has some.
+ * @param given the objects in the files passed to `--with`, which are not in Git
+ * @param mentioned the paths that the change edits or that are passed to `--entry`. An overlay that `isOptional` would
+ * exclude is kept if it contains one of them
  */
 export function findArgoCd(
   repositories: Sides<Repository>,
@@ -115,8 +122,9 @@ export function findArgoCd(
 }
 
 /**
- * Pairs the entry points of the base commit with those of the working tree. If the change breaks an entry point or
- * removes an application from it, the files that it no longer reaches do not become new entry points.
+ * Finds the entry points of the base commit and of the working tree, and pairs those with the same path. A path that an
+ * entry point reached at the base commit never counts as a new entry point. For example, if the change drops `web.yaml`
+ * from an app of apps, that file is not assumed to be applied by hand from now on.
  */
 function pairStarts(graphs: Sides<ArgoGraph>, given: readonly Start[], isWanted: (overlay: string) => boolean): Pair[] {
   const [base, merged] = SIDES.map((side) => selectOutermost(graphs[side], given, isWanted)) as [Side[], Side[]];
@@ -134,7 +142,9 @@ function pairStarts(graphs: Sides<ArgoGraph>, given: readonly Start[], isWanted:
     const isEmptied = !files.has(path) && graphs.base.files.has(path) && !repository.texts.get(path)?.isBroken;
     if (base && !merged && repository.has(path) && !isEmptied && !adopted.has(path)) pair.merged = base;
   }
-  // A template, or a file that was broken before the change, cannot be applied.
+  // Handle the entry points that are not valid YAML in the working tree. If the change breaks one that starts from
+  // existing objects, keep the base commit's objects. Drop one that contains `{{` and is new or was already invalid: it
+  // is a template, which nobody can apply as it is.
   const isBroken = (side: Side | undefined, graph: ArgoGraph): boolean => !!graph.files.get(side?.path ?? "")?.isBroken;
   for (const pair of pairs.values()) {
     const [before, after] = SIDES.map((side) => graphs[side].files.get(pair.path));
@@ -184,7 +194,8 @@ function describe(graph: ArgoGraph, start: Start): Side {
   for (const node of reached) {
     for (const { text } of graph.charts.get(node) ?? []) {
       keys.add(node);
-      // Replace template expressions with `*`, so a name that is only a parameter equals any other such name.
+      // The rendered name is unknown, so replace its template expressions with `*`. For example, `{{ .Values.a }}` and
+      // `{{ .Values.b }}` then give the same key.
       for (const [, name] of text.matchAll(TEMPLATE_NAME)) keys.add(`Application ${name!.replace(/\{\{.*\}\}/, "*")}`);
     }
     if (graph.files.get(node)?.isBroken) keys.add(node);
@@ -193,8 +204,10 @@ function describe(graph: ArgoGraph, start: Start): Side {
 }
 
 /**
- * Whether an overlay is an optional variant of the environment with the same folder name, such as `options/mesh/dev`
- * for `argo/dev`. A variant only patches kinds that do not configure Argo CD, so it leads to the same applications.
+ * Whether an overlay is only a variant of another one, and so usually not an entry point. A variant has a single
+ * resource with the same folder name, such as `argo/dev` for `options/mesh/dev`, and adds nothing but patches. These
+ * must not target Applications, ApplicationSets, AppProjects, Secrets or ConfigMaps, so both overlays deploy the same
+ * applications.
  */
 function isOptional({ repository }: ArgoGraph, overlay: string): boolean {
   const { apiVersion: _version, kind: _kind, resources, patches, ...rest } =
@@ -207,8 +220,8 @@ function isOptional({ repository }: ArgoGraph, overlay: string): boolean {
 }
 
 /**
- * Whether an entry point is disabled: a kustomization in a folder above it lists other applications, but omits this
- * one.
+ * Whether a candidate for an entry point seems to have been disabled by leaving it out of a kustomization. For example,
+ * `apps/old.yaml` is disabled if `apps/kustomization.yaml` omits it but lists the Application in `apps/web.yaml`.
  */
 function isUnlisted(graph: ArgoGraph, { path, reached, keys }: Side): boolean {
   return keys.size > 0 &&
@@ -218,7 +231,11 @@ function isUnlisted(graph: ArgoGraph, { path, reached, keys }: Side): boolean {
     );
 }
 
-/** Whether a chart uses values from outside Git to choose the values file, and so the environment, of another chart. */
+/**
+ * Whether a chart only selects the environment of another chart. Its Application names a values file with a template
+ * expression, such as `values-{{ .Values.env }}.yaml`, and it deploys a chart that has a values file for each
+ * environment. It has no such files itself, so the choice is made outside Git.
+ */
 function selectsEnvironment(graph: ArgoGraph, chart: string): boolean {
   return graph.listEnvironments(chart).length === 0 &&
     graph.charts.get(chart)!.some(({ text }) => /^[ \t]*-.*values.*\{\{.*\.ya?ml/m.test(text)) &&
@@ -226,8 +243,8 @@ function selectsEnvironment(graph: ArgoGraph, chart: string): boolean {
 }
 
 /**
- * Whether a chart expects values from whoever installs it. That is assumed if a template uses `.Values` as a whole, and
- * the chart's `values.yaml` is missing or has a null entry.
+ * Whether a chart expects values from whoever installs it. That is assumed if a template uses the whole `.Values`
+ * object, as in `toYaml .Values`, and the chart's `values.yaml` is missing or sets a top-level key to null.
  */
 function lacksValues({ charts, repository }: ArgoGraph, chart: string): boolean {
   const [values] = repository.texts.get(posix.join(chart, "values.yaml"))?.objects ?? [];
@@ -249,8 +266,8 @@ function listEnvironments(graph: ArgoGraph, chart: Side): Side[] {
 }
 
 /**
- * If the entry point leads to an Application that applies the entry point's own path, starts from that Application
- * instead of generating one.
+ * Handles an entry point that Argo CD manages itself, such as a folder with an Application whose source is that same
+ * folder. Sets `objects` to that Application, so that none has to be generated. Returns other entry points unchanged.
  */
 function preferOwn(graph: ArgoGraph, side: Side): Side {
   const own = side.written.find((object) =>
@@ -260,8 +277,10 @@ function preferOwn(graph: ArgoGraph, side: Side): Side {
 }
 
 /**
- * Groups entry points by cluster. Two of them share a cluster unless they lead to Applications with the same name. In
- * that case, each cluster is named after the words that distinguish its path, such as `prod`.
+ * Groups entry points by cluster, and returns the groups by name. Entry points that deploy an Application with the same
+ * name get separate clusters, named after the words in which their paths differ: `envs/dev/root.yaml` and
+ * `envs/prod/root.yaml` give `dev` and `prod`. Any other entry point joins the cluster whose name is in its path, or
+ * else the cluster `argocd`.
  */
 function groupByCluster(pairs: readonly Pair[]): Map<string, Pair[]> {
   const holders = new Map<string, Pair[]>();
@@ -296,7 +315,8 @@ function findGroup(names: Iterable<string>, path: string): string | undefined {
 }
 
 /**
- * Builds an entry point, and generates an Application for it if it has no objects of its own.
+ * Builds an `EntryPoint` from its versions at the base commit and in the working tree. For a version without `objects`,
+ * it generates an Application that renders the entry point's path.
  * @param taken the object names that the installation already uses. The function adds the name that it chooses
  */
 function createEntryPoint(pair: Pair, namespace: string, taken: Set<string>): EntryPoint {

@@ -61,7 +61,8 @@ export class ArgoGraph {
   /** Returns the nodes and overlays that the sources of an Application or ApplicationSet render. */
   listRendered(object: JsonObject): string[] {
     const spec = getObject(object, "spec", ...object.kind === "ApplicationSet" ? ["template", "spec"] : []);
-    // Skip an Application that deploys to another cluster, because its objects belong to the Argo CD there.
+    // Skip an Application that deploys to another cluster. Any Applications that it creates there are reconciled by
+    // that cluster's Argo CD, and not by this one.
     const { server, name } = getObject(spec, "destination");
     if (!LOCAL.test(String(server ?? name ?? IN_CLUSTER.name))) return [];
     return [getObject(spec, "source"), ...getItems(spec, "sources")].flatMap((source) => {
@@ -87,8 +88,8 @@ export class ArgoGraph {
   }
 
   /**
-   * Returns the namespace of a chart's Applications, if the templates state it literally or take it from a value that
-   * is set.
+   * Returns the `metadata.namespace` of the Applications in a chart's templates. It must be a literal, or a `.Values`
+   * expression whose key is set in one of the chart's values files. Otherwise returns undefined.
    */
   findNamespace(chart: string): string | undefined {
     const values = this.#listValuesTexts(chart).join("\n");
@@ -127,8 +128,9 @@ export class ArgoGraph {
   }
 
   /**
-   * Returns the folders that a source's path can mean. A template parameter matches like `*`, except at the start of
-   * the path, where it stands for each result of `listPrefixes`.
+   * Returns the folders that the `path` of an Application's source can mean. A template expression is a wildcard, so
+   * `apps/{{name}}` matches each subfolder of `apps` that has Argo CD objects. An expression at the start, as in
+   * `{{path}}/prod`, is instead replaced with each result of `listPrefixes`.
    */
   #match(path: string, listPrefixes: () => string[]): string[] {
     const glob = path.replace(ACTION, "*");

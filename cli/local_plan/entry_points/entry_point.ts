@@ -1,4 +1,4 @@
-/** The types and helpers that the searches for the entry points of Argo CD and of Flux share. @module */
+/** Types and helpers for finding entry points, used for both Argo CD and Flux. @module */
 import type { ConvertSettings } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Use } from "../../follow/entry.ts";
@@ -10,15 +10,21 @@ export type Sides<T> = Record<typeof SIDES[number], T>;
 export interface EntryPoint {
   /** The files and folders that define the entry point. Messages name the first one. */
   paths: string[];
-  /** The names of its objects. */
+  /** The `metadata.name` of the Argo CD or Flux objects at this entry point, by which `--entry` can select it. */
   names: string[];
-  /** The name of the Application that stands for `kubectl apply` or `helm install`, if it has one. */
+  /** The name of the Application that Convoy has generated to render this entry point, if any. See {@link Applier}. */
   applier?: string | undefined;
-  /** The objects of `render.convert`, for each side that has the entry point. */
+  /**
+   * The Argo CD or Flux objects from which Convoy starts to look for applications. `base` has those of the base commit,
+   * and `merged` those of the working tree. Each is unset if the entry point does not exist there.
+   */
   objects: Partial<Sides<JsonObject[]>>;
 }
 
-/** A generated Application that stands for `kubectl apply` or `helm install` of a path. */
+/**
+ * An Argo CD Application that is not in Git. Convoy generates it to simulate the user's `kubectl apply` or
+ * `helm install` of `path`.
+ */
 export interface Applier {
   cluster: string;
   name: string;
@@ -27,14 +33,19 @@ export interface Applier {
   lacksValues: boolean;
 }
 
-/** One cluster's installation of a tool. */
+/** The installation of Argo CD or Flux on one cluster. */
 export interface Installation {
   tool: ConvertSettings["tool"];
   name: string;
   entryPoints: EntryPoint[];
-  /** The generated Applications of its entry points and settings, and what each applies. */
+  /**
+   * The Applications that Convoy has generated to render the entry points and the files that only configure Argo CD.
+   */
   appliers?: Omit<Applier, "cluster">[];
-  /** The objects that the conversion needs whichever entry points are selected, such as cluster Secrets and sources. */
+  /**
+   * The supporting objects, such as Argo CD's cluster Secrets and Flux's sources. They are needed to convert the
+   * applications to Releases, so they are used whichever entry points `--entry` selects.
+   */
   settings: Partial<Sides<JsonObject[]>>;
   /** The URL, path and revision of each Git source that the installation's objects read. */
   uses: Use[];

@@ -24,18 +24,25 @@ const SYNC = /\bsync"?:\s/;
 const SHARED = /(^|\/)(bases?|common|shared|templates?|_[^/]*)(\/|$)/;
 
 interface Start {
-  /** The file that declares the entry point, or else its folder. */
+  /** The file that declares the entry point. If no file does and the entry point is a guess, it equals `folder`. */
   origin: string;
   folder: string;
-  /** The objects that start Flux at this entry point. The first one is the Kustomization. */
+  /**
+   * The Flux objects that are applied by hand or by `flux bootstrap`: first the Kustomization, then others such as its
+   * source.
+   */
   objects: JsonObject[];
-  /** The folder from which its OCI artifact is built, to which the paths of its Kustomizations are relative. */
+  /**
+   * If the entry point reads an OCI artifact, the subfolder of the repository from which that artifact is built. The
+   * `spec.path` of each Kustomization is relative to this subfolder.
+   */
   prefix?: string;
 }
 
 /**
- * Returns one installation of Flux for each entry point of the base commit or the working tree.
- * @param given the objects of `--with`, which are not in Git
+ * Finds the entry points of Flux in the base commit and the working tree. Each is taken to be a separate cluster, and
+ * is returned as one `Installation`.
+ * @param given the objects in the files passed to `--with`, which are not in Git
  */
 export async function findFlux(sides: Sides<Repository>, given: readonly InputObject[]): Promise<Installation[]> {
   const givenStarts = await listGivenStarts(sides.base, given);
@@ -45,10 +52,13 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
     const same = merged.find(({ folder }) => folder === start.folder) ??
       merged.find(({ origin, folder }) => origin === start.origin && !base.some((one) => one.folder === folder));
     added.delete(same!);
-    // An entry point that the change breaks still exists on its cluster.
+    // If the working tree still has the folder but the entry point is no longer recognized, keep the base commit's
+    // version. Breaking a file in Git does not remove Flux from its cluster.
     return { base: start, merged: same ?? (sides.merged.has(start.folder) ? start : undefined) };
   });
-  // If the change breaks or removes an entry point, the folders below it must not count as new clusters.
+  // Ignore a new entry point that is only guessed from a folder, if another entry point applied files in that folder at
+  // the base commit. When the change breaks or removes an entry point, the folders that it applied are no longer
+  // referenced, and would otherwise look like new clusters.
   const known = base.flatMap((start) => [...listReached(sides.base, start)]);
   for (const start of added) {
     if (start.origin !== start.folder || !known.some((path) => contains(start.folder, path))) {
@@ -62,8 +72,9 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
   return pairs.map((pair): Installation => {
     const [side, start] = pair.base ? ["base" as const, pair.base] : ["merged" as const, pair.merged!];
     const own = [...external, ...start.objects];
-    // Take the sources that are assumed to be on the cluster from the base, if it has the entry point. A source that
-    // the change removes or misspells is then reported as missing, instead of being assumed to exist.
+    // `listOutsideSources` assumes that a referenced source exists on the cluster if no entry point applies it. Make
+    // that assumption for the base commit, unless the entry point is new. A source that the change removes or misspells
+    // is then reported as missing, instead of being assumed to exist.
     const sources = listOutsideSources(sides[side], start, own, pairs.flatMap((other) => other[side] ?? []));
     const applied = listObjects(sides.merged, listReached(sides.merged, pair.merged ?? start), isGitUser);
     const [sync] = flux.listDeployers(own).find(({ object }) => object === start.objects[0])?.uses ?? [];
@@ -84,8 +95,8 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
 }
 
 /**
- * Returns the entry points among the objects of `--with`. A Kustomization with the same name as an earlier one starts
- * the entry point of another cluster.
+ * Returns the entry points among the objects in the files passed to `--with`. Consecutive Kustomizations form one entry
+ * point. A Kustomization that repeats a name in that entry point begins a new one, for another cluster.
  */
 async function listGivenStarts(repository: Repository, given: readonly InputObject[]): Promise<Start[]> {
   const starts: Start[] = [];
@@ -116,12 +127,14 @@ async function listStarts(repository: Repository, given: readonly Start[]): Prom
     .map((start) => withPrefix(repository, start)).filter((start) => hasFolder(repository, start));
   const isCertain = ({ origin, objects: [first] }: Start): boolean =>
     getNamespacedName(first!).name === FLUX_NAMESPACE || !files.some(({ path }) => path === origin);
-  // Find clusters by their flux-system folder too, because a repository template has an empty gotk-sync.yaml.
+  // Also treat each folder with `flux-system/gotk-sync.yaml` or `gotk-components.yaml` as a cluster. In a starter
+  // repository that is not bootstrapped yet, gotk-sync.yaml is empty and so declares no entry point.
   const prepared = [...repository.texts.keys()].flatMap((path) => INSTALLATION.exec(path)?.[1]?.slice(0, -1) ?? []);
   const isActive = createActivityTest([...declared.map(({ origin }) => origin), ...files.map(({ path }) => path)]);
   declared.filter((start) => isCertain(start) && isActive(start.origin)).forEach(add);
 
-  // A cluster can also be bootstrapped from outside the repository.
+  // Guess further cluster folders from the Flux manifests that no entry point reaches so far. A cluster's first
+  // Kustomization need not be in Git, because a tool such as Terraform may create it.
   const reached = new Set(starts.flatMap((start) => [...listReached(repository, start)]));
   const rest = manifests.filter(({ path }) => !reached.has(path));
   const isOutside = (folder: string): boolean =>
@@ -164,15 +177,15 @@ async function listStarts(repository: Repository, given: readonly Start[]): Prom
 }
 
 /**
- * Returns the entry points in a file: the Kustomization that `flux bootstrap` creates, and any that applies its own
- * file.
+ * Returns the entry points that a file declares. A Kustomization is one if it is named `flux-system`, as by
+ * `flux bootstrap`, or if the folder in its `spec.path` includes the file that defines the Kustomization.
  */
 function listBootstraps(repository: Repository, file: TextFile): Start[] {
   return file.objects.filter(isKustomization).flatMap((object) => {
     const folder = readFolder(object);
     const source = getString(object, "spec", "sourceRef", "name");
-    // A Kustomization whose path is the root folder may read another repository. So it counts as applying its own file
-    // only if its source is flux-system.
+    // A `spec.path` of `./` exists in every repository, so it does not show that the Kustomization reads this one. Such
+    // a Kustomization counts as applying its own file only if its source is named flux-system.
     const appliesItself = (): boolean =>
       (folder !== "" || source === FLUX_NAMESPACE) && listApplied(repository, folder).includes(file.path);
     const isFirst = getNamespacedName(object).name === FLUX_NAMESPACE || appliesItself();
@@ -213,8 +226,10 @@ function isArtifact({ objects: [first] }: Start): boolean {
 }
 
 /**
- * Locates the folder of an entry point that reads an OCI artifact, because an artifact is often built from a subfolder
- * of the repository. As in the conversion, the shallowest matching subfolder is used.
+ * Finds the folder in Git for an entry point that reads an OCI artifact, which is often built from a subfolder. For
+ * example, if the Kustomization's path `clusters/prod` exists only as `deploy/clusters/prod`, `prefix` becomes
+ * `deploy`. If several subfolders match, the least nested one is used, as when Convoy converts the Kustomization to a
+ * Release.
  */
 function withPrefix(repository: Repository, start: Start): Start {
   if (!isArtifact(start) || repository.has(start.folder)) return start;
@@ -225,8 +240,9 @@ function withPrefix(repository: Repository, start: Start): Start {
 }
 
 /**
- * Whether to keep an entry point, judging by its folder. A missing folder usually belongs to another repository. The
- * gotk-sync.yaml of `flux bootstrap` is kept even then, so that the plan reports the error.
+ * Whether the folder that an entry point applies belongs to this repository. If the folder is missing, the entry point
+ * usually reads another repository, so the result is false. The exception is an entry point in the gotk-sync.yaml of
+ * `flux bootstrap`, for which the plan should report the missing folder as an error.
  */
 function hasFolder(repository: Repository, { origin, folder }: Start): boolean {
   return repository.has(folder) ||
@@ -234,8 +250,9 @@ function hasFolder(repository: Repository, { origin, folder }: Start): boolean {
 }
 
 /**
- * Returns the cluster folders in a folder such as `clusters/prod`. That is the folder itself, unless its subfolders
- * define the same objects and so must be separate clusters.
+ * Splits a folder such as `clusters/prod` into one folder for each cluster. It is usually a single cluster. It is split
+ * if it has only subfolders, and two of them define a Flux object with the same kind, namespace and name. For example,
+ * `prod/eu` and `prod/us` are separate clusters if each has a Kustomization `apps`.
  */
 function divide(repository: Repository, folder: string, manifests: readonly TextFile[]): string[] {
   const files = manifests.filter(({ path }) => contains(folder, path));
@@ -275,7 +292,8 @@ function listReached(repository: Repository, { objects, prefix = "" }: Start): S
       const found = listApplied(repository, folder).filter((path) => !paths.has(path));
       found.forEach((path) => paths.add(path));
       for (const object of listObjects(repository, found, isGitUser)) {
-        // With kubeConfig, the Kustomizations in the folder are for the Flux of another cluster.
+        // Do not follow a Kustomization that has `spec.kubeConfig` and applies further Kustomizations. Those are
+        // created on another cluster, and are reconciled by the Flux there.
         const isRemote = getField(object, "spec", "kubeConfig") &&
           listObjects(repository, listApplied(repository, locate(object)), isGitUser).some(isKustomization);
         // Do not follow a path that is the root folder, because the Kustomization may read any other repository.
@@ -290,9 +308,10 @@ function listReached(repository: Repository, { objects, prefix = "" }: Start): S
 }
 
 /**
- * Returns the sources that no entry point applies, but that are assumed to be on the cluster:
+ * Returns the Flux sources that no entry point applies, but that are assumed to be on the cluster:
  * - each source that is defined exactly once in the files that no entry point reaches
- * - a generated GitRepository for each one that is referenced but not defined
+ * - each GitRepository that a Kustomization references but that is not defined, if the Kustomization's path exists in
+ *   the clone. A GitRepository that points to the clone is generated for it
  */
 function listOutsideSources(
   repository: Repository,

@@ -10,10 +10,13 @@ const PINNED = /^[0-9a-f]{7,64}$|^refs\/|[*^~<>= {$]|\d+\.\d+/;
 const USUAL_BRANCHES = ["main", "master"];
 
 /**
- * Returns the repository URLs in the objects of Argo CD or Flux that refer to this clone. In a fork, a mirror or a
- * copy, they differ from the remotes' URLs. So a URL also matches if the clone has at least half of the paths that are
- * read from it. Another repository can have the same paths, so this fallback applies only if no URL matches a remote,
- * or if the repository's name matches too.
+ * Returns the repository URLs in the objects of Argo CD or Flux that refer to this clone. A URL does if it is that of a
+ * Git remote, or the one from which Flux was bootstrapped.
+ * In a fork or a mirror, the objects still name the original repository. So a URL also qualifies if the clone has at
+ * least half of the paths that the objects read from that URL. Because an unrelated repository can have the same paths,
+ * the URL must then also meet one of these conditions:
+ * - no URL has matched by the first rule, and the clone has more paths of this URL than of any other
+ * - it ends in the same repository name as a remote or an accepted URL
  */
 export function selectUrls(
   installations: readonly Installation[],
@@ -29,8 +32,9 @@ export function selectUrls(
   }).sort((a, b) => b.score - a.score);
   const syncs = installations.flatMap(({ sync }) => sync ? [sync.url] : []);
   const addresses = new Set([...remotes, ...syncs].map(normalizeUrl));
-  // Guess by the paths only if no URL matches a remote. A matching URL refers to the clone even if its score is 0, as
-  // when it is used only for its root folder or for values.
+  // Guess from the paths only if no object uses the URL of a remote or of Flux's bootstrap. Such a URL refers to the
+  // clone even if none of its paths were found (`score` is 0), as when objects read only its top folder or values
+  // files.
   if (!candidates.some(({ address }) => addresses.has(address)) && candidates[0]?.score) {
     addresses.add(candidates[0].address);
   }
@@ -41,9 +45,9 @@ export function selectUrls(
 }
 
 /**
- * Returns the revisions in the objects of Argo CD or Flux that stand for the branch into which the change is merged. It
- * prefers the base's branch if an object follows it. The fallbacks are the default branch, then `main` and `master`,
- * then the most common branch.
+ * Returns the values of Argo CD's `targetRevision` or Flux's `ref` that are taken to mean the branch into which the
+ * change will be merged. It picks the first of these that some object tracks: the branch of `--base`, the default
+ * branch, `main` or `master`, and the branch that most objects track. `HEAD` counts as the default branch.
  */
 export function selectRevisions(
   uses: readonly Use[],
@@ -62,8 +66,8 @@ export function selectRevisions(
     ...commonest ? [[commonest[0]]] : [],
   ];
   const chosen = choices.find((names) => names.some((name) => followed.includes(name))) ?? expand(defaults);
-  // In a copy of a repository, the default branch is whichever was checked out. So also accept `main` and `master`, one
-  // of which the original probably uses.
+  // If the objects track only `HEAD`, the default branch's name is a guess: in a clone of another local clone, it is
+  // whichever branch was checked out there. So also accept `main` and `master`, one of which is probably the real one.
   const isGuess = chosen.includes("HEAD") && !chosen.some((name) => name !== "HEAD" && followed.includes(name));
   return [...new Set([...chosen, ...isGuess && !USUAL_BRANCHES.includes(chosen[0]!) ? USUAL_BRANCHES : []])];
 }

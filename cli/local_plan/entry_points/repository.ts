@@ -35,7 +35,7 @@ export class TextFile {
   /** Parses the file on first use. A broken file has no objects. */
   get objects(): JsonObject[] {
     if (this.#objects === undefined) {
-      // Skip CRDs, because those of an installation take longer to parse than all other files together.
+      // Skip CRDs, because those that Argo CD and Flux ship take longer to parse than all other files together.
       const text = this.text.split(/^(?=---)/m).filter((one) => !CRD.test(one)).join("");
       const values = tryParseDocuments(text)?.flatMap((value) => expandLists(value, this.path));
       this.#objects = values?.map(({ value }) => value).filter(isObject) ?? null;
@@ -114,7 +114,7 @@ export class Repository {
     });
   }
 
-  /** Returns the paths whose entries in a kustomization are commented out. */
+  /** Returns the existing files and folders that some kustomization lists in a comment, such as `# - old-app.yaml`. */
   listCommented(): string[] {
     return this.listKustomizations().flatMap(({ folder, text }) =>
       [...text.matchAll(COMMENTED_ENTRY)].flatMap(([, path]) => resolvePath(folder, path!) ?? [])
@@ -146,8 +146,8 @@ export function contains(folder: string, path: string): boolean {
 }
 
 /**
- * Returns a predicate that rejects the paths of examples and archives. If `all` has only such paths, it accepts every
- * path.
+ * Returns a predicate that rejects a path in a folder such as `examples`, `docs` or `archive`. If that would reject
+ * every path in `all`, as in a repository that has only examples, the predicate accepts everything instead.
  */
 export function createActivityTest(all: readonly string[]): (path: string) => boolean {
   const isActive = (path: string): boolean => !INACTIVE.test(`${path}/`);

@@ -1,11 +1,14 @@
 /**
- * Finds the files that define only Kustomizations and HelmReleases which a change cannot affect. A plan without these
- * files has the same result, but is faster: it skips the folders of those objects, and their parent's build has fewer
- * objects. Kustomize needs quadratic time in the number of objects.
+ * Finds the files that a local plan of a Flux repository can omit, because they define only Kustomizations and
+ * HelmReleases that the plan does not need. The plan then has the same result, but is faster: it does not build the
+ * folders of those objects, and the build of their parent (the Kustomization that applies them) has fewer objects.
+ * Kustomize needs quadratic time in the number of objects.
  *
- * An object is affected if the change touches a file of its build, a setting of its parent, or anything that it refers
- * to. An object is needed, and so stays in the plan, if it is affected, if it is the parent of a needed object, or if a
- * needed object refers to something that it defines.
+ * A Kustomization or HelmRelease is "affected" if the change touches a file that it is built from, a file that
+ * configures its parent's build (such as a patch), or an object that it refers to (such as a source).
+ *
+ * It is "needed" if it is affected, if it is the parent of a needed object, or if it defines something that a needed
+ * object refers to.
  * @module
  */
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
@@ -21,10 +24,13 @@ export interface Change {
   changed: readonly string[];
 }
 
-/** A Kustomization or HelmRelease as it is written, on either side of the change. */
+/** A Kustomization or HelmRelease as it is written in Git, before or after the change. */
 interface Node {
   object: JsonObject;
-  /** The file that defines the object. It is unset for an entry point. */
+  /**
+   * The file that defines the object. It is unset for an entry point, which is a top Kustomization that the plan starts
+   * from.
+   */
   file: string | undefined;
   scan: FolderScan;
   parents: Node[];
@@ -37,9 +43,10 @@ interface Node {
 const INDIRECT_KINDS = ["ArtifactGenerator", "ExternalArtifact"];
 
 /**
- * Returns the paths of the files that the plan can omit. The list is empty if only a build can tell where a
- * Kustomization reads its files, or if the change affects all Kustomizations.
- * @param entries the objects of the entry points, which must be the same on both sides
+ * Returns the paths of the files that the plan can omit. The list is empty if the change affects all Kustomizations, or
+ * if the files that some Kustomization reads cannot be determined without running Kustomize.
+ * @param entries the objects that the plan starts from, such as the Kustomization `flux-system`. They must be the same
+ * before and after the change
  */
 export async function findUnaffectedFiles(change: Change, entries: readonly JsonObject[]): Promise<string[]> {
   if (change.changed.some((path) => basename(path) === ".sourceignore")) return [];
@@ -74,7 +81,7 @@ class Tree {
   readonly #users = new NameIndex<Node>();
   /** The changed files and their folders. */
   readonly #changed: Set<string>;
-  /** The files for which `isPlainFile` is true on both sides. */
+  /** The files for which `isPlainFile` is true both before and after the change. */
   readonly #plainFiles = new Set<string>();
 
   constructor(private readonly change: Change) {
@@ -124,7 +131,8 @@ class Tree {
     const mayEditChart = changed.some((path) => !read.has(path) || isInChart(path));
     const files = new Set(changed);
     const affected = new Set(this.nodes.filter(({ object, file, scan }) => {
-      // Editing a file that has only Flux children affects those children, and not the parent that applies the file.
+      // If a file contains only Kustomizations and HelmReleases, an edit of it affects those objects. It does not
+      // affect the Kustomization that applies the file.
       const isChild = (path: string): boolean =>
         this.#plainFiles.has(path) && !scan.settings.has(path) && !getField(object, "spec", "kubeConfig");
       const isTouched = (path: string): boolean =>
@@ -138,8 +146,8 @@ class Tree {
     }));
     const waited = new Set<Node>();
     for (const node of affected) {
-      // An object that waits for a Kustomization may also wait for that Kustomization's descendants. So it is affected
-      // if any descendant is.
+      // An object is also affected if it refers to an ancestor of an affected object. For example, with
+      // `dependsOn: infra` it may wait for everything that the Kustomization `infra` applies.
       const above = [...reach([node], ({ parents }) => parents)].filter((one) => !waited.has(one) && waited.add(one));
       const names = [...node.defines, ...above.map(({ object }) => readName(object))];
       for (const { holder } of names.flatMap((name) => this.#users.find(name))) affected.add(holder);
@@ -168,7 +176,8 @@ class Tree {
       // Keep children with the same name, because such duplicates break the build of their parent.
       const namesakes = Map.groupBy(children, ({ object }) => stringifyJson(readIdentity(object)));
       seeds.push(...[...namesakes.values()].filter((group) => group.length > 1).flat());
-      // Keep one unchanged child, because a folder that loses its last Flux object is converted differently.
+      // If the change edits some children of a Kustomization, keep one unchanged child too. Otherwise the omissions
+      // could leave the folder without Flux objects, and Convoy converts such a folder to Releases differently.
       const isChanged = ({ file }: Node): boolean => this.#changed.has(file!);
       if (children.some(isChanged)) seeds.push(...children.filter((child) => !isChanged(child)).slice(0, 1));
     }
@@ -183,8 +192,8 @@ class Tree {
 }
 
 /**
- * Whether the scan cannot be trusted for this Kustomization: it may have more children than were found, or they may
- * read other files.
+ * Whether the scan cannot be trusted for this Kustomization. That is so if it may apply Flux objects that the scan has
+ * not found, or if it or its children may read files from paths that the scan does not know.
  */
 function hidesChildren({ object, scan, children, defines, uses }: Node): boolean {
   return (scan.isOpaque && children.some((child) => isKustomization(child.object))) ||

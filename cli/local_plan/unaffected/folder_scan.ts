@@ -20,7 +20,8 @@ const PLAIN_FIELDS = new Set([
 const PATCH_FIELDS = ["patches", "patchesStrategicMerge", "patchesJson6902"];
 const GENERATED_KINDS = new Map([["configMapGenerator", "ConfigMap"], ["secretGenerator", "Secret"]]);
 /**
- * The fields of a Flux Kustomization whose values the scan relies on. A patch that changes one makes the scan opaque.
+ * The fields of a Flux Kustomization whose values the scan relies on. If a patch changes one, the scan may be
+ * incomplete and sets `isOpaque`.
  */
 const SCANNED_FIELDS = ["path", "components", "namePrefix", "nameSuffix", "kubeConfig", "postBuild/substitute"];
 /** Matches the JSON patch paths that can change one of `SCANNED_FIELDS`, an object's name, or the source of a chart. */
@@ -46,8 +47,8 @@ export class Documents {
 }
 
 /**
- * What one Kustomization or HelmRelease reads, defines and refers to. Each list may have extra entries, but none misses
- * an entry unless `isOpaque` is set.
+ * The files that one Kustomization or HelmRelease reads, and the objects that it defines and refers to. Each list may
+ * name more than the real build uses. It never names less, unless `isOpaque` is set.
  */
 export class FolderScan {
   /** The paths that are read or looked for. */
@@ -60,15 +61,15 @@ export class FolderScan {
    */
   readonly settings = new Set<string>();
   /**
-   * Maps each child to its file. Children are the Kustomizations among the resources, and the HelmReleases in files for
-   * which `isPlainFile` is true.
+   * Maps each Flux object that the scanned Kustomization applies to the file that defines it. It has all applied
+   * Kustomizations, but only those HelmReleases for whose file `isPlainFile` is true.
    */
   readonly children = new Map<JsonObject, string>();
   /** The names of the defined objects that are not in `children`, including generated ConfigMaps and Secrets. */
   readonly defines: Name[] = [];
   /** The names of the objects that the spec, the patches and the Flux objects in `defines` refer to. */
   readonly uses: Name[] = [];
-  /** The ConfigMaps and Secrets in `uses` from which a render takes values or variables. */
+  /** The entries of `uses` that are ConfigMaps or Secrets with Helm values or with variables for `postBuild`. */
   readonly data: Name[] = [];
   /**
    * Whether the scan may be incomplete, because the build may rename objects, read further files, or change where its
@@ -76,8 +77,8 @@ export class FolderScan {
    */
   isOpaque = false;
   /**
-   * Whether a scanned object, such as an ImageUpdateAutomation, changes the conversion of Kustomizations that do not
-   * refer to it.
+   * Whether the scan found an object, such as an ImageUpdateAutomation, that changes how Convoy converts other
+   * Kustomizations to Releases even if they do not refer to that object.
    */
   isGlobal = false;
   /** Whether a chart may come from the repository. */
@@ -86,7 +87,7 @@ export class FolderScan {
   /** @param object the Kustomization or HelmRelease to scan. A HelmRelease has no build, so only its spec is scanned */
   constructor(private readonly documents: Documents, private readonly object: JsonObject) {}
 
-  /** Scans the files of one side of the change, and adds the findings to the lists. */
+  /** Scans `files`, which are the repository before or after the change, and adds the findings to this scan's lists. */
   async add(files: SourceFiles): Promise<void> {
     if (!isKustomization(this.object)) return this.#addSpec(this.object, true);
     const spec = isObject(this.object.spec) ? this.object.spec : {};
@@ -212,7 +213,8 @@ export function isKustomization(object: JsonObject): boolean {
 }
 
 /**
- * Whether a file has only Kustomizations and HelmReleases, and no `${…}` variable that could fail its parent's build.
+ * Whether a file contains only Flux Kustomizations and HelmReleases, and no `${…}` variable. A variable rules the file
+ * out because its substitution could fail the build of the Kustomization that applies the file.
  */
 export function isPlainFile(documents: JsonValue[] | undefined): boolean {
   return documents !== undefined && documents.every((one) => isObject(one) && deploys(one) && isFluxObject(one)) &&

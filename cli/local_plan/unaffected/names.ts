@@ -12,8 +12,9 @@ export interface Name {
 export const ANY_TEXT = "${}";
 
 /**
- * An index of object names, each with the holder that added it. `find` returns the entries that may be equal to a name.
- * It ignores namespaces, because a build can change them.
+ * An index of object names. Each name is stored with a `holder`, such as the Kustomization that defines the object.
+ * `find` returns the entries that may name the same object as its argument. It ignores namespaces, because a Kustomize
+ * build can change them.
  */
 export class NameIndex<T> {
   readonly #literals = new Map<string, (Name & { holder: T })[]>();

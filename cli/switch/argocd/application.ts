@@ -133,8 +133,8 @@ export function isDisconnected(application: Application): boolean {
 }
 
 /**
- * Whether an Application is still partly stopped: its destination is invalid, or its automated sync is off although
- * `automated` says that it should be on.
+ * Whether an Application still has one of the changes with which `convoy switch` stops it: the deliberately invalid
+ * destination, or automated sync turned off although `automated` has settings to restore.
  */
 export function hasStopLeft(application: Application, automated: Automated | undefined): boolean {
   return isDisconnected(application) || (automated !== undefined && !readAutomated(application));
@@ -153,8 +153,8 @@ export function hasOperation({ operation }: Application): boolean {
 }
 
 /**
- * Whether the status has no newer comparison than `before`. That can happen despite a refresh, if a parent's sync has
- * written an old copy of the Application.
+ * Whether `status.reconciledAt` is no later than it was in `before`, an earlier copy of the same Application. That can
+ * happen despite a refresh, if a parent Application's sync has written back an old status.
  */
 export function hasOldComparison({ status }: Application, before: Application): boolean {
   return status?.reconciledAt !== undefined && status.reconciledAt <= (before.status?.reconciledAt ?? "");

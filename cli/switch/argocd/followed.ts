@@ -80,8 +80,8 @@ export async function planFollowedResume(
   context: SwitchContext,
 ): Promise<Part> {
   const { client, family } = installation;
-  // A parent's sync can write the invalid destination again after the switch record was removed. Treat that as stopped
-  // too.
+  // Treat the Application as stopped if it has the switch annotation, or the invalid destination that `convoy switch`
+  // sets. A parent Application's sync can write that destination again after the annotation was removed.
   const stored = readRestore(application) ?? (isDisconnected(application) ? { finalizers: [] } : undefined);
   if (!stored || application.metadata.deletionTimestamp) return await planResume(installation, application, context);
   const inGit = context.releases[0]?.release.spec.convertedFrom?.argocd;
@@ -118,8 +118,9 @@ export async function planFollowedResume(
 }
 
 /**
- * Refuses the switch if someone has paused the Application on the cluster but not in Git. A Release follows Git, so it
- * would deploy again. An Application that an earlier run has stopped does not count.
+ * Refuses the switch if someone has paused the Application on the cluster but not in Git. Its Release takes its
+ * settings from Git, so it would ignore the pause and deploy. An Application that an earlier run of `convoy switch` has
+ * stopped is not refused.
  */
 function checkHolds(application: Application, { releases }: SwitchContext): Part {
   const spec = releases[0]?.release.spec;

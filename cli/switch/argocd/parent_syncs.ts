@@ -1,6 +1,7 @@
 /**
- * Waits for the running syncs of an Application's parents. A parent's sync copies the ignored fields of a child when it
- * starts, and writes them seconds later. If the child is resumed in between, that write stops it again.
+ * Waits for the running syncs of an Application's parents. When a parent's sync starts, it copies the live values of
+ * the child's fields that are listed in `ignoreDifferences`. It writes them back seconds later. If `convoy switch`
+ * resumes the child in between, that write restores the old values and so stops the child again.
  * @module
  */
 import type { Clock } from "../../../shared/base/runtime/mod.ts";

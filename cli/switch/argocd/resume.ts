@@ -93,8 +93,8 @@ export function compare(
       }
       if (isRefreshing(application)) return { pending: NO_REFRESH };
       const risk = findRisk(installation, application, context, wanted);
-      // If a parent's sync has restored the invalid destination or the error that it caused, request the comparison
-      // again.
+      // `convoy switch` stops an Application by making its destination invalid, and a parent's sync can write back that
+      // destination or the error that it caused. In that case, do not fail, but ask Argo CD for another refresh.
       const isOwnError = isDisconnected(application) || risk?.includes(STOPPED_DESTINATION);
       if (risk && !isOwnError) {
         if (readRestore(application) && !hasOperation(application)) {
@@ -184,8 +184,8 @@ export function restoreSettings(
       }
       if (isRefreshing(application)) return { pending: NO_REFRESH };
       if (pending) return { pending };
-      // Only syncs that are already running can stop the Application again. A new sync of a parent reads the restored
-      // settings.
+      // Wait for the parents' syncs that are already running, because they can write back the settings that stopped the
+      // Application. A sync that starts later reads the restored settings, so it is harmless.
       if (!findParentSync) {
         findParentSync = watchParentSyncs(installation, planned, clock, PARENT_WAIT_MS);
         return await this.advance(signal, warn);

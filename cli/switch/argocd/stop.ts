@@ -35,8 +35,8 @@ import { findChildEntry, findWaitingParents, listGitChanges, listStalledParents 
 
 export const NO_REFRESH = "Argo CD has not refreshed the Application; check that its application controller runs";
 /**
- * How long to wait for a parent's sync when an Application is stopped, or when that is undone. It is shorter than
- * `CLEANUP_MS`, which limits an undo.
+ * How long to wait for a parent Application's running sync after `convoy switch` has stopped a child, or has undone
+ * that stop. It is shorter than `CLEANUP_MS`, the time limit of an undo.
  */
 const PARENT_SYNC_MS = 15_000;
 
@@ -150,8 +150,9 @@ function disableSync(installation: Installation, planned: Application, context: 
 }
 
 /**
- * Whether an Application of a following root has lost the changes that stop it. A parent's sync that had already
- * started, or the Application's own sync, can write the old settings again.
+ * Whether the edits with which `convoy switch` stopped the Application have been overwritten. A parent's sync that had
+ * already started, or the Application's own sync, can write the old settings again. It is always false if no root
+ * Release converts the Application from Git.
  */
 function isReverted(application: Application, { root }: SwitchContext): boolean {
   return root !== undefined && (readAutomated(application) !== undefined || !readRestore(application));
@@ -221,7 +222,7 @@ function skipReconciliation(
       if (busy) return busy;
       if (isSkipped(application) && !hasHarmfulFinalizers(application)) return { done: true };
       await skip(client, application, disconnects);
-      // A parent's sync that has already started can write the Application as it was before.
+      // Wait for the parents' running syncs, because they can overwrite the stop with the Application's old settings.
       if (context.root) findParentSync = watchParentSyncs(installation, planned, context.clock, PARENT_SYNC_MS);
       return { pending: "the Application is not stopped yet" };
     },

@@ -8,8 +8,8 @@ export interface Edge {
   leader: FluxNode;
   follower: FluxNode;
   /**
-   * Whether the `dependsOn` entry has a `readyExpr`. Such an expression can read any status field of the leader, and
-   * Flux no longer updates those once the leader is stopped.
+   * Whether the `dependsOn` entry of `follower` has a `readyExpr`. Such an expression can read any status field of
+   * `leader`, and Flux no longer updates that status once `convoy switch` has suspended `leader`.
    */
   hasExpression?: boolean;
 }

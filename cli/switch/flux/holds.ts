@@ -1,6 +1,6 @@
 /**
- * Finds the Flux objects that are suspended on the cluster but not in Git. A Release follows Git, so after a switch it
- * would deploy what they hold back.
+ * Finds the Flux objects that are suspended on the cluster but not in Git. A Release takes its settings from Git, so
+ * after a switch it would ignore the suspension and deploy the pending changes.
  * @module
  */
 import { getField } from "../../../shared/base/json_fields/mod.ts";
@@ -26,7 +26,8 @@ export async function listHolds(
   node: FluxNode,
   { releases }: SwitchContext,
 ): Promise<string[]> {
-  // A suspension by an earlier run of `convoy switch` does not count, and a paused Release would deploy nothing.
+  // There is no blocker if an earlier run of `convoy switch` has suspended the object. There is also none if all of its
+  // Releases are paused, because they would deploy nothing.
   if (isSwitched(node) || releases.every(({ release }) => release.spec.suspend)) return [];
   const objects = [node, ...graph.parents(node).filter((parent) => !isSwitched(parent))].map(({ object }) => object);
   const sources = await Promise.all(objects.map((object) => findSource(flux, object)));

@@ -1,4 +1,8 @@
-/** Keeps objects that a stopped application shares with others from being pruned. @module */
+/**
+ * Keeps objects from being pruned if they belong both to a Flux object that `convoy switch` has suspended and to
+ * another application.
+ * @module
+ */
 import { createHash } from "node:crypto";
 import { entryId, type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
 import { type Step, type SwitchContext, toAdvance } from "../adapter.ts";
@@ -6,8 +10,8 @@ import { applyAnnotations, FLUX_PRUNE, forEachLive, hasManager, setKeepMarker } 
 import { Connection, type FluxNode } from "./objects.ts";
 
 /**
- * Returns the field manager that writes the prune protection for a stopped Flux object. Each stopped object has its own
- * manager, so a shared object stays protected for as long as any of them needs that.
+ * Returns the name of the field manager that marks the shared objects of one suspended Flux object as not to be pruned.
+ * Each Flux object has its own manager, so the mark stays on a shared object until all managers have removed it.
  */
 export function getProtectionManager({ title }: FluxNode): string {
   return `convoy-switch-keep-${createHash("sha256").update(title).digest("hex").slice(0, 10)}`;
@@ -32,7 +36,8 @@ export function protectFromPruning(
     }),
     undo: toAdvance(async (signal) => {
       const live = added.size > 0 && await lease.read(signal);
-      // If another run has taken over the switch record, it relies on the protection, so leave it in place.
+      // Keep the protection if another run of `convoy switch` has since taken over the Flux object's switch annotation,
+      // because that run relies on the protection.
       if (!live || !lease.holds(live)) return;
       const target = new Connection(await connectToTarget(), clock);
       await setKeepMarker(target, [...added.values()], undefined, signal, manager);

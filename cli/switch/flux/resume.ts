@@ -157,9 +157,11 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
 }
 
 /**
- * Returns a blocker for each object that the `readyExpr` of `node` reads and that stays switched to Convoy. There is no
- * blocker if `node` is a parent, because parents resume when `--finish` is undone, before any application can return to
- * Flux.
+ * Returns a blocker for each dependency that a `readyExpr` of `node` reads and that stays switched to Convoy, because
+ * Flux does not update the status of such a dependency.
+ *
+ * A parent Kustomization gets no blocker. Undoing `convoy switch --finish` must resume the parents before any
+ * application can return to Flux, so their dependencies cannot return first.
  */
 function findStaleDependencies(graph: FluxGraph, node: FluxNode, { selected }: SwitchContext): string[] {
   return graph.edgesTo(node)

@@ -48,8 +48,9 @@ export async function planHelmResume(flux: Connection, node: FluxNode, context: 
 }
 
 /**
- * Returns notes that name the Secrets whose random values Helm's upgrade generates again. It returns a blocker if the
- * Release sets `keepGenerated`, or if the data on a bound PersistentVolumeClaim may need the current values.
+ * When a HelmRelease returns to Flux, Flux runs a Helm upgrade, which generates the chart's random values again. This
+ * returns notes that name the affected Secrets. It returns a blocker if the Release sets `keepGenerated`, or if the
+ * data on a bound PersistentVolumeClaim may need the current values.
  */
 async function checkGeneratedValues(title: string, release: Release, context: SwitchContext): Promise<Part> {
   const { generatedSecrets = [] } = await context.readRender(release, activeRender(release.status)!.renderRef);
@@ -92,14 +93,14 @@ async function checkGeneratedValues(title: string, release: Release, context: Sw
 }
 
 /**
- * Returns a blocker if Flux would uninstall the release because the chart's name has changed. The check runs while
- * Convoy still deploys the application. `chartNameChangeStrategy` prevents the uninstall, so a dry run tests whether
- * this version of Flux supports that field.
+ * Returns a blocker if Flux, once resumed, would uninstall the Helm release because the chart's name has changed.
+ * Setting `chartNameChangeStrategy` prevents the uninstall, so a dry-run patch tests whether this version of Flux
+ * supports that field. This check runs during planning, before Convoy stops deploying the application.
  */
 async function checkChartName(flux: Connection, node: FluxNode, context: SwitchContext): Promise<string[]> {
   const { resource, object } = node;
-  // Under a following root, use the rendered chart, because the HelmRelease's spec is outdated until its parent updates
-  // it.
+  // If a root Release converts the HelmRelease from Git, use the chart that Convoy has rendered. The live HelmRelease's
+  // spec is outdated until its parent Kustomization applies it again.
   const name = context.root ? getRenderedChart(context) : readChartName(object, context);
   if (!findNewChart(object, name)) return [];
   const patch = { type: "merge", body: { spec: { upgrade: IN_PLACE } } } as const;
@@ -122,8 +123,9 @@ function findNewChart(object: FluxObject, name: string | undefined): string | un
 }
 
 /**
- * Returns the name of the chart that Flux would install. Flux compares the name in `Chart.yaml`. The spec has that name
- * only for a chart from a HelmRepository, so other charts take it from the Render.
+ * Returns the name in the `Chart.yaml` of the chart that Flux would install. Flux uses that name to detect a change of
+ * chart. The HelmRelease's spec has it only for a chart from a HelmRepository, so for other charts this returns the
+ * name of the chart that Convoy has rendered.
  */
 function readChartName(object: FluxObject, context: SwitchContext): string | undefined {
   const read = (...path: string[]): string => getString(object, "spec", "chart", "spec", ...path);

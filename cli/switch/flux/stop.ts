@@ -29,8 +29,9 @@ import { type Change, inOrder, requestReconcile } from "./request.ts";
 export const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 
 /**
- * The field manager for changes that a parent Kustomization should take over. The parent adopts the fields of managers
- * whose name starts with `kubectl`, and removes those that Git lacks.
+ * The field manager for changes that should last only until the parent Kustomization applies the object again.
+ * kustomize-controller takes ownership of the fields of managers whose name starts with `kubectl`, and removes those
+ * fields that are not in Git.
  */
 export const ADOPTED_MANAGER = "kubectl-convoy-switch";
 
@@ -69,8 +70,8 @@ export function planStop(flux: Connection, graph: FluxGraph, node: FluxNode, con
 }
 
 /**
- * Plans the steps that suspend a Flux object, which every kind of switch needs.
- * @param awaitsHealth whether the result of a running health check must be written before the next step
+ * Plans the steps that suspend a Flux object.
+ * @param awaitsHealth whether the next step must wait until Flux has written the result of a running health check
  */
 export function planSuspension(
   flux: Connection,
@@ -215,7 +216,10 @@ export function suspend(
   };
 }
 
-/** Returns the patch that reverts a suspension. It keeps a source, `prune` or `force` that a parent has applied since. */
+/**
+ * Returns the patch that reverts a suspension. If a parent Kustomization has since applied a new value for `sourceRef`,
+ * `prune` or `force`, the patch keeps that value.
+ */
 function toUnsuspended(before: FluxObject, live: FluxObject): JsonObject {
   const written = Object.entries<JsonValue>({ ...getSafeSettings(before), suspend: true })
     .filter(([key, value]) => isObject(value) || live.spec[key] === value);

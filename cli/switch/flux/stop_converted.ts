@@ -37,8 +37,9 @@ export async function planConvertedStop(
   const followers = [...graph.dependents(node), ...graph.checkers(node)];
   const parents = graph.activeParents(node).filter((one) => one.object.spec.wait && staysActive(one, context));
   const waiting = [...followers.filter((other) => staysActive(other, context)), ...parents];
-  // If other objects wait for this one, let its health check finish first. A later failure would overwrite Ready for
-  // good, and even a switched dependent needs Ready when it returns to Flux.
+  // If other Flux objects wait for this one, let its running health check finish first. If the check failed later, it
+  // would set Ready to False, and the suspended object would never become Ready again. This includes dependents that
+  // Convoy already deploys, because they need Ready if they return to Flux.
   const { notes, steps } = planSuspension(flux, graph, node, context, followers.length + parents.length > 0);
   steps.splice(1, 0, keepReady(flux, node, context));
   const shared = listSharedObjects(graph, node);

@@ -93,7 +93,10 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
   };
 }
 
-/** Whether the Release is known to be unaffected without resolving its sources. */
+/**
+ * Whether the change certainly does not affect the Release. This is a quick test that downloads none of the Release's
+ * sources, so false means only that the Release may be affected.
+ */
 async function isUntouched(ctx: PlanContext, view: PlanSides, subject: Subject): Promise<boolean> {
   const { base, merged, lifted = [], consequence, edits } = subject;
   if (!ctx.change.keepsDownloads || !base || !merged || lifted.length > 0 || consequence) return false;
@@ -103,8 +106,8 @@ async function isUntouched(ctx: PlanContext, view: PlanSides, subject: Subject):
 }
 
 /**
- * Returns a message that names the parent that is going to prune the Release or its set. Returns undefined if there is
- * no such parent, or if the change restores the removed manifest.
+ * If a parent Release is about to prune this Release or its ReleaseSet, because the manifest was removed from Git,
+ * returns a message that names that parent. Returns undefined otherwise, or if the change restores the manifest.
  */
 async function describeRemoval(ctx: PlanContext, view: PlanSides, release: Release): Promise<string | undefined> {
   const set = await ctx.predictor.findSet(release);
@@ -129,8 +132,8 @@ async function mayEditSource(ctx: PlanContext, subject: Subject): Promise<boolea
 function listInheritedHolds(view: PlanSides, subject: Subject): string[] {
   const { key, edits } = subject;
   const { observeOnly, convertedFrom } = getSubjectRelease(subject).spec;
-  // Argo CD or Flux reads Git itself, so a hold on the following root does not delay an application that the tool still
-  // deploys.
+  // If Argo CD or Flux still deploys the application, ignore a hold (such as a pause) on the Release that converts that
+  // tool's repository. The tool reads Git itself, so the hold does not delay it.
   const isBypassed = (owner: string): boolean =>
     Boolean(observeOnly && convertedFrom && view.objects<Release>("live", "Release").get(owner)?.spec.render.convert);
   const held = edits.filter(({ owner, holds }) => owner !== key && holds.length > 0 && !isBypassed(owner));

@@ -1,6 +1,7 @@
 /**
- * Finds the Argo CD and Flux objects that a change affects, but that no following root converts. The plan cannot check
- * such objects, so it reports them as a limitation.
+ * Finds the Argo CD and Flux objects that a change affects, but that the plan cannot check, and reports them as a
+ * limitation of the plan. The plan checks only the objects that a root converts to Releases. In this file, a "root" is
+ * a Release with `spec.render.convert`, which follows an Argo CD or Flux repository.
  * @module
  */
 import { LRUCache } from "lru-cache";
@@ -24,7 +25,10 @@ import type { PlanContext } from "./types.ts";
 
 interface CoveringRoot {
   release: Release;
-  /** The absolute paths of the files that the root's conversion reaches, with or without the change. */
+  /**
+   * The absolute paths of the files and folders that the root reads to convert Argo CD or Flux objects, with or without
+   * the change.
+   */
   reached: ReadonlySet<string>;
 }
 
@@ -45,8 +49,8 @@ const MAX_NAMES = 10;
 const toolObjects = new LRUCache<string, JsonObject[]>({ max: 50_000 });
 
 /**
- * Adds the following roots of the plan's repository to the report, and a limitation for the affected Argo CD and Flux
- * objects that none of these roots reaches.
+ * Adds to the report the roots (Releases with `spec.render.convert`) that read the plan's repository. It also adds a
+ * limitation if the change affects Argo CD or Flux objects that none of these roots converts.
  */
 export async function reportCoverage(
   ctx: PlanContext,
@@ -65,7 +69,8 @@ export async function reportCoverage(
   }
   const changed = [...roots].filter(([, root]) => changesRepository(change, sourceObjectKey(root)))
     .map(([key, release]) => ({ release, reached: findReached(key) }));
-  // If a root cannot be converted, its coverage is unknown. The report already has the cause of that failure.
+  // Report no limitation if a root's conversion has failed, because it is then unknown which files that root reads. The
+  // report already has the cause of the failure.
   if (!changed.every((root): root is CoveringRoot => root.reached !== undefined)) return;
   for (const key of new Set(changed.map(({ release }) => sourceObjectKey(release)))) {
     const repository = change.repositories.get(key)!;
@@ -75,8 +80,8 @@ export async function reportCoverage(
 }
 
 /**
- * Returns up to two messages about the Argo CD and Flux objects that no root reaches. One names the changed files that
- * define such objects. The other names the files whose objects deploy a changed folder.
+ * Returns up to two messages about the Argo CD and Flux objects that none of the `roots` converts. One names the
+ * changed files that define such objects. The other names the files in which such an object deploys a changed folder.
  * @param releases all Releases that read the repository
  */
 async function describeUncovered(
@@ -108,7 +113,8 @@ async function describeUncovered(
   }
   const changedFolders = new Set(changed.flatMap(listAncestors));
   const readers: string[] = [];
-  // The objects in a folder that cannot be built are covered only if a root still has their Releases.
+  // The kind and name of each Argo CD or Flux object from which a Release was converted, and of that object's parents.
+  // If a root reaches a folder but cannot build it, only these objects of the folder count as checked by the plan.
   const kept = new Set(
     releases.flatMap(({ spec: { convertedFrom: from } }) =>
       from ? [`${from.kind} ${from.name}`, ...from.parents?.map((key) => key.replace(/ .*\//, " ")) ?? []] : []
@@ -139,8 +145,8 @@ async function describeUncovered(
 }
 
 /**
- * Returns the folders that Releases deploy as plain manifests. No conversion looks for Argo CD or Flux objects in them,
- * so such objects appear in the diff of the Release and need no limitation.
+ * Returns the folders that Releases deploy as they are, without converting the Argo CD or Flux objects in them to
+ * Releases. Such objects appear in the diff of the deploying Release, so they need not be reported as unchecked.
  */
 function listPlainFolders(releases: readonly Release[], roots: readonly CoveringRoot[]): string[] {
   const clusters = new Set(roots.map(({ release }) => release.spec.render.convert!.cluster.name));
@@ -156,8 +162,8 @@ function listAncestors(path: string): string[] {
 }
 
 /**
- * Returns the folders that an Application or a Kustomization deploys. It omits the top folder, because every repository
- * has one, so that path does not show that the object reads this repository.
+ * Returns the folders that an Application or a Kustomization deploys. The repository's root directory is omitted: every
+ * repository has one, so an object with that path may just as well read another repository.
  */
 function listFolders(object: JsonObject, urls: ReadonlySet<string>): string[] {
   const spec = getObject(object, "spec");

@@ -64,8 +64,9 @@ export async function mayEditFiles(ctx: PlanContext, release: Release): Promise<
 }
 
 /**
- * Determines whether the Release is excluded from the plan's check, by the plan itself or by a parent's
- * `spec.hub.excludeFromCheck`. Only the parent's current spec counts, so that a change cannot exclude what it touches.
+ * Determines whether the Release's problems are excluded from the plan's pass or fail result. The Plan itself can
+ * exclude it, and so can `spec.hub.excludeFromCheck` of a Release that applies it, directly or indirectly. That field
+ * is read without the change, so that a change cannot exclude the Releases that it edits.
  */
 export function findExclusion(
   { exclude }: PlanContext,

@@ -54,7 +54,7 @@ export function listNewCycles({ before, after }: ReleaseChange, releases: Inform
     const member = releases.get(dependencyKey(release, name));
     return (member && readApplicationName(member)) ?? name;
   };
-  // Show each converted Release under its application's name. The pattern matches the names of converted Releases,
-  // which contain a dot.
+  // In the message, replace the name of each Release that was converted from Argo CD or Flux with the application's
+  // name in that tool. The pattern finds those Releases by the dot in their names.
   return [{ type: "Reject", message: cycle.message.replace(/[\w-]+(\.[\w-]+)+/g, rename) }];
 }

@@ -128,8 +128,8 @@ export class PlanSides {
   }
 
   /**
-   * Lists the ancestors that the Release, or its set, has after the merge, starting with the direct parent. Only
-   * Releases that already exist are listed, each in its current state.
+   * Lists the Release that applies `release` (or its ReleaseSet) after the merge, then the Release that applies that
+   * one, and so on. Only Releases that already exist are listed, each in its current state.
    */
   listParents(release: Pick<Release, "metadata">): Release[] {
     const findOwner = (kind: string, key: string): string | undefined => {

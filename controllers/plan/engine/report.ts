@@ -59,8 +59,9 @@ export class ReportBuilder {
     const removal = isPlaceholder(getSubjectRelease(subject)) ? "Update" : "Uninstall";
     const action = !subject.merged ? removal : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;
-    // A converted parent application has a Release only while it has an error or objects of its own. If that Release
-    // appears or disappears, the application stays, so report an update. One side then has no chart to compare.
+    // Report an update, not an install or uninstall, if only the Release of a parent application appears or disappears.
+    // An Argo CD or Flux parent has a Release only while it has an error or deploys objects besides its children, so
+    // the application itself stays. Omit the chart changes, because there is no Release to compare with.
     const isStayingParent = subject.isEmptied || subject.isFilled;
     const set = labels?.[RELEASE_SET];
     const origin = readReportOrigin(getSubjectRelease(subject));

@@ -107,9 +107,9 @@ export async function expandSet(
 }
 
 /**
- * Returns the report entry for a set that cannot be resolved either before or after the change. If the change edits the
- * set or the files of one of its Releases, the entry is marked `Broken`, which keeps the plan's check from passing
- * unless the set is excluded. Otherwise `note` is returned unchanged.
+ * Returns the report entry for a ReleaseSet whose preview fails both with and without the change. If the change edits
+ * the ReleaseSet or the files of one of its Releases, this returns `note` with the cause `Broken`. That keeps the plan
+ * from passing, unless the ReleaseSet is excluded (see `findExclusion`). Otherwise it returns `note` unchanged.
  */
 async function weighBrokenSet(
   ctx: PlanContext,

@@ -50,7 +50,8 @@ export class SubjectSelector {
       view.objects<Release>("live", "Release").values(),
       ({ metadata }) => `${metadata.namespace}/${metadata.labels?.[RELEASE_SET] ?? ""}`,
     );
-    // Sets that the change removes are not expanded, because their parent decides what happens to their Releases.
+    // Compute the Releases only of the ReleaseSets that exist after the merge. If the change removes a ReleaseSet, the
+    // Release that applied it decides what happens to the ReleaseSet's Releases.
     for (const [key, set] of view.objects<ReleaseSet>("merged", "ReleaseSet")) {
       const { namespace, name, deletionTimestamp } = set.metadata;
       if (deletionTimestamp) continue;
@@ -117,8 +118,9 @@ export function isParent({ base, merged }: Subject): boolean {
 }
 
 /**
- * Returns whether and why Argo CD or Flux can delete the application of a converted Release, according to
- * `simulateDeletions`. For a Release of a set, it uses the result for the ApplicationSet.
+ * Returns whether and why Argo CD or Flux can delete the application from which the Release was converted, according to
+ * `simulateDeletions`. If the Release belongs to a ReleaseSet, this uses the result for the corresponding
+ * ApplicationSet.
  */
 function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDeletion"] {
   const set = base?.metadata.labels?.[RELEASE_SET];
@@ -127,8 +129,8 @@ function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDe
     const [namespace, name] = one.key.split("/");
     return namespace === base.metadata.namespace && setLabel(name!) === set;
   })?.toolDeletion;
-  // The simulation covers only the ApplicationSet, so check the Application's own finalizer here. Without the
-  // finalizer, its Release has the policy `Orphan`, and deleting the Application uninstalls nothing.
+  // Deleting an Application uninstalls nothing if it lacks Argo CD's resources finalizer, in which case its Release has
+  // the policy `Orphan`. Check that here, because `simulateDeletions` has looked only at the ApplicationSet.
   return deletion && base.spec.deletionPolicy === "Orphan" ? { ...deletion, uninstalls: false } : deletion;
 }
 
@@ -137,21 +139,28 @@ function findOwner(view: PlanSides, edited: string): Release | undefined {
 }
 
 /**
- * Whether the Release's objects stay on the cluster when its parent deletes it. If Argo CD or Flux deploys the
- * application, the parent's decision to keep them does not count, because that tool can still delete them.
+ * Whether the Release's objects stay on the cluster when the parent Release that applied it deletes it. If Argo CD or
+ * Flux deploys the application, this ignores the parent's decision to keep the objects (`keepsObjects`), because that
+ * tool can still delete them.
  */
 function isKeptByConvoy(view: PlanSides, release: Release, remaining: readonly Release[]): boolean {
   const keepsObjects = !isRemovedByTool(release) && view.findEdit("Release", keyOf(release))?.keepsObjects;
   return keepsObjects || leavesWithOrphaningParent(release, remaining);
 }
 
-/** Whether the application of a converted Release is, in Argo CD or Flux, a parent of one of the `others`. */
+/**
+ * Whether `release` was converted from an Argo CD or Flux object that is a parent of the object from which one of the
+ * `others` was converted.
+ */
 function hasChildren(release: Release | undefined, others: readonly Release[]): boolean {
   const origin = release?.spec.convertedFrom;
   return origin !== undefined && others.some(({ spec }) => spec.convertedFrom?.parents?.includes(formatOrigin(origin)));
 }
 
-/** Returns the Releases on one side of the change that have the same parent as the Release with the key `edited`. */
+/**
+ * Returns the Releases that are applied by the same parent Release as the Release with the key `edited`. `side` selects
+ * the Releases before (`base`) or after (`merged`) the change.
+ */
 function listSiblings(view: PlanSides, side: "base" | "merged", edited: string): Release[] {
   const parent = view.findEdit("Release", edited)?.owner;
   return [...view.objects<Release>(side, "Release")].flatMap(([key, release]) =>

@@ -66,8 +66,8 @@ export interface Edit extends Record<PlanSide, Unstructured | null | undefined> 
   /** Whether the edit deletes a Release without uninstalling its objects. */
   keepsObjects?: true;
   /**
-   * Set if the Argo CD or Flux object that this Release or set was converted from is removed from Git, or if the tool
-   * can delete that object.
+   * Set if this Release or ReleaseSet was converted from an Argo CD or Flux object, and the change removes that object
+   * from Git or can make Argo CD or Flux delete it.
    */
   toolDeletion?: ToolDeletion;
   /** What the edit waits for. */
@@ -87,7 +87,10 @@ export interface Subject extends Record<PlanSide, Release | undefined> {
   consequence?: Consequence | undefined;
   /** See `ReleaseChange.isEmptied`. */
   isEmptied?: boolean | undefined;
-  /** Set if the Release is new, but its application was already a parent without objects of its own. */
+  /**
+   * Set if the Release is new but its Argo CD or Flux application is not. Before the change, that application deployed
+   * only other applications, like an app of apps, and so needed no Release.
+   */
   isFilled?: boolean | undefined;
   /** See `ReleaseChange.parentChange`. */
   parentChange?: string | undefined;

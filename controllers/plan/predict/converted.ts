@@ -14,20 +14,29 @@ export function isPlaceholder({ spec, status }: Release): boolean {
   return spec.convertedFrom?.error !== undefined && !status?.next && !activeRender(status);
 }
 
-/** Whether the application is switched to Convoy, but Argo CD would deploy it again if it recreated its Application. */
+/**
+ * Whether Convoy has taken the application over from Argo CD with `convoy switch`, but Argo CD would deploy it again if
+ * the stopped Argo CD Application were deleted and recreated.
+ */
 export function canReturnToArgoCd({ spec }: Release, root: Release | undefined): boolean {
   const convert = root?.spec.render.convert;
   return !spec.observeOnly && spec.convertedFrom?.tool === "ArgoCD" && convert !== undefined && !convert.finished;
 }
 
-/** Adds a note that moving a switched application to another parent can return it to Argo CD. */
+/**
+ * Adds a note for an application that Convoy has taken over with `convoy switch`, and that the change moves to another
+ * parent Application. The note warns that Argo CD may then deploy it again instead of Convoy.
+ */
 export function reportSwitchedMove(findings: Findings, release: Release, move: string): void {
   const effect =
     "If Argo CD deletes the stopped Application and creates it again, Argo CD deploys it instead of Convoy";
   findings.add("Note", undefined, `${move}. Its objects stay. ${effect}. ${describeNewSwitch(release)}`);
 }
 
-/** Adds a note that a switched application returns to Argo CD if it is removed from Git and later restored. */
+/**
+ * Adds a note for an application that Convoy has taken over with `convoy switch`, and that the change removes from Git.
+ * The note warns that Argo CD deploys it instead of Convoy if it is restored later.
+ */
 export function reportToolInRemoval(findings: Findings, release: Release, releases: PlanContext["releases"]): void {
   if (canReturnToArgoCd(release, releases.get(getOwner(release)?.release ?? ""))) {
     const message =
@@ -37,8 +46,8 @@ export function reportToolInRemoval(findings: Findings, release: Release, releas
 }
 
 /**
- * Adds a note if the change restores an application that was switched to Convoy, but whose stopped Application no
- * longer exists. Such an application returns to Argo CD.
+ * Adds a note if the change restores an application that Convoy had taken over, and Argo CD will deploy it instead of
+ * Convoy. That happens if the Argo CD Application that `convoy switch` had stopped no longer exists.
  */
 export function reportLapsedSwitch(findings: Findings, before: Release | undefined, release: Release): void {
   const { lapsedSwitch, tool } = release.spec.convertedFrom!;

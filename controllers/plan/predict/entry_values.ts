@@ -1,7 +1,10 @@
 /**
- * Detects whether a change may make a parent's template compute with a hidden value of the entry point, for example by
- * encoding it. A plan converts the change with references in place of those values, so it cannot see the real result.
- * It inspects the templates instead.
+ * Detects whether a change may make a template transform a value that plans must not read, for example by encoding it.
+ *
+ * These hidden values come from the entry point: the manifest that a user applies by hand to start Argo CD or Flux,
+ * such as the top Application. Convoy keeps them in a Secret. When a plan converts the repository to Releases, it
+ * replaces each value with a reference to that Secret, so it cannot see what a template makes of the real value. This
+ * module inspects the text of the templates instead.
  * @module
  */
 import { ENTRY_VALUE, hasEntryValue } from "../../../shared/api/mod.ts";
@@ -17,13 +20,17 @@ const SUBSTITUTION = /\$\{(#\w|\w+([#%/^,]|:[ \d]))[^}]*\}/g;
 /** Matches a selector in an ApplicationSet, or a template action that does more than insert a parameter. */
 const SET_EXPRESSION = /"selector":\{[^}]*\}|\{\{(?!-? *[-.\w/[\]]+ *-?\}\}).*?\}\}/g;
 /**
- * Matches a Helm template action that hashes, encodes or decodes a value. Such an action turns a placeholder into a
- * placeholder, but does not turn a reference into a reference.
+ * Matches a Helm template action that hashes, encodes or decodes a value. Such an action is harmless for an ordinary
+ * placeholder, whose hash is just another dummy text. But the hash of a reference to a hidden value is no longer a
+ * reference that Convoy can resolve.
  */
 const ENCODING = /\{\{[^{}]*\b(\w+sum|b32enc|b64dec|b64enc|htpasswd|bcrypt)\b[^{}]*\}\}/g;
 
 class References extends Placeholders {
-  /** Always true, because it is unknown which templates Helm's `tpl` has run during the conversion. */
+  /**
+   * Assumes that a hidden value can contain a template, because it is unknown which texts Helm's `tpl` has run while
+   * the repository was converted.
+   */
   override hidesTemplates = true;
 
   override occursIn(text: string): boolean {
@@ -32,8 +39,8 @@ class References extends Placeholders {
 }
 
 /**
- * Returns a message if a template may compute with a hidden value of the entry point, so that the plan's conversion may
- * differ from the one after the merge.
+ * Returns a message if a template may transform a hidden value, as the module comment describes. The Releases that the
+ * plan predicts may then differ from those that Convoy creates after the merge.
  */
 export async function explainEntryValueUse(
   merged: ConvertedRepository,
@@ -49,7 +56,10 @@ export async function explainEntryValueUse(
     "values or applications, or hold some applications until you run convoy bootstrap --from again";
 }
 
-/** Returns the render jobs of the parents' charts whose Helm settings contain a reference to a hidden value. */
+/**
+ * Returns a render job for each chart that generates other applications, like an app of apps, and whose Helm settings
+ * refer to a hidden value.
+ */
 async function prepareCharts(converted: ConvertedRepository | undefined): Promise<Map<string, RenderJob>> {
   const jobs = new Map<string, RenderJob>();
   for (
@@ -62,7 +72,7 @@ async function prepareCharts(converted: ConvertedRepository | undefined): Promis
   return jobs;
 }
 
-/** Lists the expressions that may compute with a hidden value. Each is prefixed with the place where it occurs. */
+/** Lists the template expressions that may transform a hidden value, each prefixed with the place where it occurs. */
 function listExpressions(converted: ConvertedRepository | undefined, charts: Map<string, RenderJob>): Set<string> {
   if (!converted) return new Set();
   const { builds, following: { root, report, external } } = converted;

@@ -1,4 +1,8 @@
-/** Decides whether the change has caused a failure. The change is not blamed for one that the base has too. @module */
+/**
+ * Decides whether the planned change has caused a failure. A failure that also occurs without the change is not blamed
+ * on it.
+ * @module
+ */
 import type { Release } from "../../../shared/api/mod.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";

@@ -1,7 +1,7 @@
 /**
  * Finds the dependency cycles and the missing dependencies that a change adds to Flux objects, which could make Flux
- * wait forever. It reads Flux's own objects, because a Kustomization that applies only other Flux objects has no
- * Release.
+ * wait forever. It reads the Flux objects and not the Releases converted from them, because Convoy creates no Release
+ * for a Kustomization that applies only other Flux objects.
  * @module
  */
 import { objectItems } from "../../../shared/base/json_fields/mod.ts";
@@ -12,7 +12,8 @@ import { Takeovers } from "../../../shared/convert/follow/takeover.ts";
 export interface OrderProblems {
   cycles: string[];
   /**
-   * Messages about missing dependencies. They fail no plan, because those can be applied from outside the repository.
+   * Messages about missing dependencies. They do not fail the plan, because a dependency can be applied from outside
+   * the repository.
    */
   missing: string[];
 }
@@ -23,7 +24,8 @@ type Waits = ReadonlyMap<string, readonly string[]>;
 export function findNewOrderProblems(base: ConvertedRepository, merged: ConvertedRepository): OrderProblems {
   const [baseNodes, nodes] = [indexNodes(base), indexNodes(merged)];
   const [before, after] = [indexWaits(base, baseNodes), indexWaits(merged, nodes)];
-  // If the change repairs a parent, the dependencies below it only become visible. They do not count as new.
+  // If a Kustomization cannot be read before the change, the Flux objects that it applies are unknown. When the change
+  // repairs it, their dependencies appear for the first time, but must not count as added by the change.
   const wasHidden = (node: FluxNode | undefined): boolean =>
     node !== undefined &&
     (baseNodes.has(node.key) ? Boolean(baseNodes.get(node.key)!.problem) : wasHidden(node.parent));
@@ -56,8 +58,8 @@ function indexNodes({ following }: ConvertedRepository): ReadonlyMap<string, Flu
 }
 
 /**
- * Maps each Flux object to the objects that it waits for. It omits those that Flux does not reconcile, including the
- * ones that are switched to Convoy, whose Releases report their own dependency problems.
+ * Maps each Flux object to the objects that it waits for. Objects that Flux does not reconcile get no entry. That
+ * includes those that Convoy has taken over with `convoy switch`, because their Releases report dependency problems.
  */
 function indexWaits({ following }: ConvertedRepository, nodes: ReadonlyMap<string, FluxNode>): Waits {
   const takeovers = new Takeovers(following.root.settings, undefined);

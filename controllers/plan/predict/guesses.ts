@@ -35,14 +35,15 @@ export function listGuesses(merged: unknown, shown: unknown, real: unknown): [pa
 }
 
 /**
- * Returns the paths of the guesses whose real value is in none of the `known` manifests. A guess is a field that the
- * change sets and whose real value is hidden. See {@link listGuesses}.
- * @param known versions of the object whose hidden text is masked
+ * Returns the paths of the fields in which the change overwrites a secret value that none of the `known` manifests
+ * shows. Such an edit is called a guess, because a dry run would reveal whether the new value equals the secret one.
+ * See {@link listGuesses}.
+ * @param known versions of the object whose secret text is masked
  */
 export function listUnknownPaths(merged: unknown, shown: unknown, real: unknown, known: readonly unknown[]): string[] {
   const listPaths = (from: unknown, to: unknown): string[] => listGuesses(from, to, real).map(([path]) => path);
-  // Blank the guessed values, so that a guess is still reported if a known manifest has the same value. Names are kept,
-  // because list items are paired by name.
+  // Replace the new values with a dummy. `listGuesses` skips a field that equals the one in the known manifest, so it
+  // would otherwise miss a guess that repeats the known value. Keep names, because list items are paired by name.
   const blank = mapGuesses(merged, shown, real, "", (value, path) => path.endsWith("/name") ? value : SUBSTITUTE);
   const others = known.map((manifest) => listPaths(blank, manifest));
   return listPaths(merged, shown).filter((path) => others.every((other) => other.includes(path)));

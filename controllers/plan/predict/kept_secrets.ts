@@ -1,6 +1,7 @@
 /**
- * Previews a change that adds a Secret with generated values back to a Release, while that Secret is still on the
- * cluster because an earlier prune or uninstall kept it.
+ * Previews a change that adds a Secret back to a Release, while that Secret is still on the cluster because an earlier
+ * prune or uninstall kept it. The rollout reuses the live values that the chart had generated, such as random
+ * passwords.
  * @module
  */
 import { type Release, rendersSecrets } from "../../../shared/api/mod.ts";
@@ -23,11 +24,12 @@ export function isKeptSecret(live: Unstructured, release: Release): boolean {
 }
 
 /**
- * Returns the Secret's manifest for a dry run, or undefined if the rollout keeps none of the live values. A generated
- * key gets its live value, and every other existing key gets a substitute. The dry run therefore never compares a value
- * of the change with a live one, which could confirm a guess.
+ * Returns the Secret's manifest for a dry run, or undefined if the rollout keeps none of the live values. A key whose
+ * live value the rollout keeps, such as a generated password, gets that value. Every other key of the live Secret gets
+ * a dummy value. The dry run therefore never reveals whether a value in the change equals a live one.
  *
- * @param probe the merged objects with other placeholders and generated values
+ * @param probe a second render of the change, with different placeholders and random values. A key whose value differs
+ * between the two renders is not a fixed text
  */
 export function withKeptValues(
   release: Release,
@@ -39,7 +41,8 @@ export function withKeptValues(
   const isKept = (name: string): boolean => {
     const text = texts.get(name)!;
     if (!liveData.has(name) || text === (others.get(name) ?? text)) return false;
-    // A placeholder stands for a lookup, unless it can come from the Release's own Secret inputs.
+    // Assume that a placeholder stands for the live value, which the chart reads with `lookup` and so keeps. That
+    // cannot be assumed if the Release also renders other secret data, such as a Secret with Helm values.
     if (hasPlaceholder(text)) return !rendersSecrets(release);
     return release.spec.render.helm?.keepGenerated !== false && !text.includes("-----BEGIN CERTIFICATE");
   };

@@ -1,6 +1,6 @@
 /**
- * Finds the AppProjects that Applications use after a change, but that the repository does not define. If the base also
- * uses such a project without defining it, the project is assumed to exist outside Git.
+ * Finds the AppProjects that Applications use after a change, but that the repository does not define. A project that
+ * was already used without a definition before the change is assumed to exist outside Git, and is not reported.
  * @module
  */
 import { getString } from "../../../shared/base/json_fields/mod.ts";

@@ -27,10 +27,13 @@ import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 
 type Objects = readonly Unstructured[];
 
-/** The API versions of custom resources, except those of Convoy. */
+/** Matches the API versions of custom resources, except those in Convoy's groups and in `*.k8s.io`. */
 const OPERATOR_API = /\..*(?<!\.k8s\.io|\.kumodo\.io)\//;
 
-/** Every Release of a plan reads the objects of all others on its cluster, so what follows from them is computed once. */
+/**
+ * Caches for the data derived from a Release's objects. In a plan, every Release reads the objects of all others on its
+ * cluster, so the same data is needed many times.
+ */
 const finders = new WeakMap<Objects, ReturnType<typeof createManifestFinder>>();
 const entries = new WeakMap<Objects, ManagedEntry[]>();
 const edits = new WeakMap<PlannedPeer, Edit[]>();
@@ -72,8 +75,9 @@ export class PlannedPeers {
   }
 
   /**
-   * Returns the key of a peer whose objects are unknown, so that it may create any object. This includes an observing
-   * Release that Convoy cannot render, because another tool may still deploy its application.
+   * Returns the key of another Release in the plan whose manifests are unknown, so that it may create any object. A
+   * Release with `observeOnly` counts even if its render fails, because Argo CD or Flux may still deploy its
+   * application.
    */
   findUnknownProvider(): string | undefined {
     const peer = [...this.#listDeployed(), ...this.#broken.filter(({ release }) => release.spec.observeOnly)]

@@ -86,7 +86,8 @@ export async function predict(
   };
   const settings = before && after ? listChangedSettings(before.release, after.release) : [];
   const origin = after?.release.spec.convertedFrom;
-  // A converted Release gets no note, because its root's diff shows the edit in the Argo CD or Flux object.
+  // Add no note if the Release was converted from an Argo CD or Flux object, because the plan already shows a diff of
+  // that object, under the Release that converts the repository.
   if (origin) ctx.findings.prediction.isChanged = settings.length > 0;
   else if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);
   if (origin) reportLapsedSwitch(ctx.findings, ctx.atBase.release, release);
@@ -278,7 +279,8 @@ function replaceBase(
   merged: MergedRender,
 ): RenderFacts | undefined {
   if (!findCurrentRender(release)) {
-    // Convoy has deployed nothing, but another tool may have.
+    // Warn that the old objects are unknown. Convoy has deployed nothing, but it only observes this application, so
+    // Argo CD or Flux may have deployed objects.
     if (base instanceof RenderFailure && selectMode(release) === "Observe") {
       const effect = "all its objects appear as added, and its deletions are unknown";
       // Quote the error only in a plan without a cluster. With a cluster, the error may contain real Secret data.
@@ -331,7 +333,7 @@ async function useCluster(
     if (!failure) return;
     const { cause, message } = excuseExistingFailure(failure, { hasSameInputs: keepsSettings(ctx) }) ?? failure;
     findings.addGap(cause, undefined, message);
-    // Predict offline only if the cluster gave no results before the outage, because those are more exact.
+    // Predict offline only if the cluster gave no results before the outage. Results from the cluster are more exact.
     if (failure.facts.isUnreachable && findings.prediction.consequences.length === length) await runOffline();
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;

@@ -69,8 +69,8 @@ export class Predictor {
   }
 
   /**
-   * Whether the render job is the same before and after the merge. It can be the same even if the change edits a folder
-   * that the render lists.
+   * Whether the render job is the same before and after the merge. It can be the same even if the change edits files in
+   * a folder whose listing the render reads.
    */
   protected async hasSameJob(before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
     const ctx = await this.#start();
@@ -81,8 +81,9 @@ export class Predictor {
   }
 
   /**
-   * Renders both sides of a change. Bad input and unavailable clusters do not throw, but become part of the prediction.
-   * @throws if the hub fails or `signal` aborts
+   * Renders the Release as it is before and after the change. Bad input and an unavailable target cluster do not throw,
+   * but become part of the prediction.
+   * @throws if a request to Convoy's API server fails, or `signal` aborts
    */
   async render({ before, after, pending, ...rest }: ReleaseChange, signal: AbortSignal): Promise<RenderedChange> {
     const change = {
@@ -141,7 +142,10 @@ export class Predictor {
   }
 }
 
-/** Returns a limitation if the side failed to render only because a read-only Cluster denies access to a Secret. */
+/**
+ * If `result` is a render failure caused only by a read-only Cluster denying access to a Secret, returns a replacement
+ * of the kind `Limitation`, which does not fail the plan.
+ */
 function findWithheldSecret(
   ctx: PlanContext,
   side: ReleaseSide | undefined,
@@ -153,8 +157,9 @@ function findWithheldSecret(
 }
 
 /**
- * Renders both sides. If the cluster is unreachable or denies access to a Secret, it renders them again without the
- * cluster. If that fails too, it normally returns the first result, because the missing cluster data may be the cause.
+ * Renders the Release as it is before and after the change. If the cluster is unreachable or denies access to a Secret,
+ * it renders both versions again without the cluster. If that fails too, it returns the first result, because the lack
+ * of cluster data may be the cause. The comment on `required` has the one exception.
  */
 async function renderDespiteOutage(
   ctx: PlanContext,
@@ -175,8 +180,8 @@ async function renderDespiteOutage(
     findData: () => undefined,
   });
   const rendered = await renderChange(offline, change);
-  // If only the merged side needs the Secret, that side must also render without the cluster. Otherwise the plan would
-  // blame its failure on the change.
+  // Use the result without the cluster only if both versions have rendered, or the plan would blame a failure on the
+  // change. The exception is when the version before the change was denied a Secret: then only it must have rendered.
   const required = withheldBase ? [rendered.base] : [rendered.base, rendered.merged];
   if (required.some((side) => side instanceof RenderFailure)) return { ctx, sides };
   return { ctx: offline, sides: rendered, outage: { cause: failure.cause, message: failure.message } };

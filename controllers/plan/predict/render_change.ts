@@ -87,9 +87,11 @@ export interface MergedRender extends Pick<ResolvedRender, "action" | "digests">
 export interface RenderedSides extends Pick<Prediction, "toolDeletions"> {
   base: BaseRender | RenderFailure | undefined;
   merged: MergedRender | RenderFailure | undefined;
-  /** For a following root, the Argo CD or Flux objects that the change edits. */
+  /** For a Release that converts an Argo CD or Flux repository, the Argo CD or Flux objects that the change edits. */
   settings: SettingsEdit[];
-  /** For a following root, the cycles and the missing objects that the change makes applications wait for. */
+  /**
+   * For a Release that converts a Flux repository, the dependency cycles and missing dependencies that the change adds.
+   */
   order: OrderProblems | undefined;
   /** Why the objects do not predict the rollout. */
   doubts: string[];
@@ -97,13 +99,16 @@ export interface RenderedSides extends Pick<Prediction, "toolDeletions"> {
   /** What the merged side reads from the cluster. */
   lookups: SideRenderer["lookups"];
   readsCapabilities: boolean;
-  /** For a following root, the absolute paths of the files that its conversion reaches on either side. */
+  /**
+   * For a Release that converts an Argo CD or Flux repository, the absolute paths of the files that the conversion uses
+   * before or after the change.
+   */
   reached: ReadonlySet<string> | undefined;
   /** The names of the values and variables that have placeholders. */
   replaced: string[];
   hidesTemplates: boolean;
   lacksInputs: boolean;
-  /** Whether the base fails only because of the placeholders. */
+  /** Whether the render from before the change works with the real values, but fails with placeholders. */
   breaksBase: boolean;
 }
 
@@ -211,8 +216,9 @@ export async function renderChange(
 }
 
 /**
- * Returns the merged side, but turns its failure into a limitation if the base fails alike and placeholders may be the
- * cause. Without a cluster, the plan cannot render with the real values to see whether the chart is really broken.
+ * Returns `merged`, the render after the change. A failure becomes a `Limitation`, which does not fail the plan, if the
+ * same error occurs before the change and placeholders may be its cause. Without a cluster, the plan cannot render with
+ * the real values to see whether the chart is really broken.
  */
 function blamePlaceholders(
   placeholders: Placeholders,
@@ -233,8 +239,8 @@ function blamePlaceholders(
 }
 
 /**
- * Renders the base and returns a test for the values that need no placeholder. It ignores failures, because the regular
- * render of the base reports them.
+ * Renders the Release as it is before the change, and returns a function that tests whether a value is safe to show
+ * without a placeholder. It ignores failures, because the plan renders that version again and reports them then.
  */
 async function findPublicValues(renderer: SideRenderer): Promise<IsPublic> {
   const attempt = async <T>(run: () => Promise<T>): Promise<T | undefined> => {
@@ -309,7 +315,8 @@ async function renderMerged(
   const empty = checkEmptyRender(release, source, result.shown, base && selectManagedObjects(base.shown).length > 0);
   const shown = base?.restoreNames(result.shown) ?? result.shown;
   const next = base?.restoreNames(result.next) ?? result.next;
-  // Without a cluster, every generated value in `next` would count as new, so compare only the shown objects.
+  // Without a cluster, compare only `shown`, in which random values are the same in every render. In `next`, the
+  // predicted upgrade, every random value would count as changed, because the deployed ones are unknown.
   const isSame = base &&
     (ctx.standIn ? equalJson(shown, base.shown) : equalJson(next, base.shown) && equalJson(base.current, base.real));
   const isChanged = !base || (base.job.digest !== job.digest && !isSame);
@@ -422,7 +429,8 @@ async function resolveMerged(
     base?.job.digest !== job.digest &&
     (fresh === objects || !equalJson(fresh, shown));
   if (!renews) return { shown, fresh, next: objects, action, notes, digests };
-  // Treat the fixed generated values as the deployed ones, and render again to see which of them an upgrade renews.
+  // Find out which random values an upgrade replaces. Render again, and pretend that `shown`, which has constants for
+  // the random values, is what is deployed.
   const findShown = createCounterpartFinder(shown);
   const isSame = base && equalJson(shown, base.resolved.objects) &&
     equalJson(readChartVersion(job), readChartVersion(base.job)) &&

@@ -133,7 +133,7 @@ export class SideRenderer {
   /** The lookups that were made with placeholders. Those of the real base may have secret arguments. */
   readonly lookups: LookupResponse["request"][] = [];
   readonly reader: TargetReader;
-  /** The latest conversion of a following root. */
+  /** For a Release that converts an Argo CD or Flux repository, the result of the latest conversion. */
   converted: ConvertedRepository | undefined;
 
   constructor(
@@ -165,8 +165,10 @@ export class SideRenderer {
   }
 
   /**
-   * Checks a following root's conversion against one with the real values of its entry point, as the Release controller
-   * does, and returns the corrections. Call it only for the base, because it reads real Secret data.
+   * For a Release that converts an Argo CD or Flux repository, repeats a check of the Release controller. It converts
+   * once with the secret values of the top-level Argo CD or Flux manifest and once with references in their place, and
+   * returns the corrections needed where the results differ. Call it only for the version before the change, because it
+   * reads real Secret data.
    */
   async checkEntryValues(): Promise<EntryCheck | undefined> {
     await this.#prepare(readRealData(this.side), () => ({}), true);

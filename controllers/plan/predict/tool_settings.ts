@@ -22,8 +22,9 @@ export interface SettingsEdit {
 }
 
 /**
- * Returns the Argo CD or Flux objects that exist on both sides and differ. Added and removed applications are omitted,
- * because their Releases report that. So are the Applications of an edited ApplicationSet, which only repeat its edit.
+ * Returns the Argo CD or Flux objects that exist before and after the change, and differ. It omits added and removed
+ * applications, because the plan shows those as added and removed Releases. It also omits the Applications of an edited
+ * ApplicationSet, because their diffs would only repeat the diff of the ApplicationSet.
  */
 export function listSettingsEdits(base: ConvertedRepository, merged: ConvertedRepository): SettingsEdit[] {
   const before = indexSettings(base);
@@ -38,8 +39,9 @@ export function listSettingsEdits(base: ConvertedRepository, merged: ConvertedRe
 }
 
 /**
- * Returns the Argo CD or Flux objects of a conversion by key. It omits those that failed to convert, because they may
- * contain a credential, and those that are known only from an earlier commit.
+ * Returns the repository's Argo CD or Flux objects by key. It omits those that failed to convert, because they may
+ * contain a credential. It also omits those that Convoy remembers from an earlier build of their parent application,
+ * because they do not come from this commit.
  */
 function indexSettings({ following }: ConvertedRepository): Map<string, InputObject> {
   const known = following.report.all.values().filter(({ error, from: { object, parent } }) =>

@@ -42,16 +42,23 @@ export interface ReleaseChange {
   /** The holds of its ReleaseSet and its Cluster that the change removes. */
   lifted?: readonly string[] | undefined;
   exclusion?: Exclusion | undefined;
-  /** Set if the Release is removed, but its application stays as a parent without objects of its own. */
+  /**
+   * Set if the Release is removed but its Argo CD or Flux application is not. After the change, that application
+   * deploys only other applications, like an app of apps, and so needs no Release.
+   */
   isEmptied?: boolean | undefined;
   /**
-   * Describes a move of the application, or of one of its ancestors, to another parent. It is set if the move can make
-   * Argo CD or Flux reinstall the application, or take it back from Convoy.
+   * Describes how the change moves the application, or one above it, from one parent application (such as an app of
+   * apps) to another. It is set if the move can make Argo CD or Flux reinstall the application, or make Argo CD resume
+   * deploying an application that Convoy has taken over.
    */
   parentChange?: string | undefined;
 }
 
-/** Says whether a Release is excluded from the plan's check, which can then pass without rendering it. */
+/**
+ * Says whether a Release is excluded from the plan's pass-or-fail verdict. If it is, the plan can pass even if the
+ * Release cannot be rendered.
+ */
 export interface Exclusion {
   /** The name to pass to `--exclude` in order to exclude the Release. */
   name: string;
@@ -69,11 +76,14 @@ export interface RenderedChange {
   isBroken: boolean;
   /** Whether the merged side has called `lookup` or may use `.Capabilities`. */
   readsCluster: boolean;
-  /** For a following root that can be converted, the absolute paths of the files that it reaches on either side. */
+  /**
+   * For a Release that converts an Argo CD or Flux repository, the absolute paths of the files that the conversion uses
+   * before or after the change. Unset if the conversion fails.
+   */
   reached?: ReadonlySet<string> | undefined;
   /** What the renders have used instead of real inputs. */
   substitutes: { placeholders: string[]; hasLookups: boolean; readsCapabilities: boolean };
-  /** Returns the objects of `after`, with confidential values masked as in a diff. */
+  /** Returns the objects as they are after the change, with confidential values masked as in a diff. */
   listMasked(): Unstructured[];
   /** Reads the cluster and sends dry runs. It also reports why a side could not be rendered. */
   predict(peers: readonly PlannedPeer[], signal: AbortSignal, fleet?: PlannedFleet): Promise<Prediction>;
@@ -110,7 +120,7 @@ export interface PlannedFleet {
   clusters: Informer<Cluster>;
   /** The keys of the Releases that the change affects. Their status does not reflect the change yet. */
   affected: ReadonlySet<string>;
-  /** The keys of those that the change affects, and that are not going to deploy it by themselves. */
+  /** The keys of the affected Releases that will not deploy the change automatically, such as paused ones. */
   held: ReadonlySet<string>;
   findExclusion(release: Release): Exclusion;
   /** Lists what the unaffected Releases on the cluster of this one provide once they have deployed the base. */
@@ -129,8 +139,8 @@ export interface Prediction {
   /** The IDs of the Releases that a parent deletes without uninstalling them. */
   orphanedReleases?: Set<string>;
   /**
-   * For a following root, the applications that are removed from Git, or that Argo CD or Flux can delete. See
-   * `simulateDeletions`.
+   * For a Release that converts an Argo CD or Flux repository, the applications that the change removes from Git or can
+   * make Argo CD or Flux delete. See `simulateDeletions`.
    */
   toolDeletions?: ReadonlyMap<string, ToolDeletion> | undefined;
   charts?: ChangedVersion[];
@@ -142,7 +152,10 @@ export interface Prediction {
 /** What is known about a cluster without a connection to it. */
 export interface ClusterStandIn {
   capabilities(release: Release): Capabilities;
-  /** Returns the path of an ancestor application's chart that gets values from outside Git, if the Release has one. */
+  /**
+   * Returns the path of the top-level chart that generates this Release's application, directly or through other
+   * applications, if that chart needs values that are not in Git.
+   */
   findMissingValues?(release: Release): string | undefined;
   /** Returns the manifest of a ConfigMap or Secret on the cluster, without the change. */
   findData(release: Release, reference: Parameters<ReplaceData>[0]): Unstructured | undefined;
@@ -154,7 +167,10 @@ export interface PlanContext
   setOrder: SetOrder;
   /** Set if the Release is planned without its cluster. */
   standIn?: ClusterStandIn | undefined;
-  /** Returns the conversion of a following root's files, if the caller has made it already. */
+  /**
+   * Returns the Releases and other results of converting an Argo CD or Flux repository, if the caller has converted
+   * these files already. `root` is the Release that converts the repository.
+   */
   findConversion?: ((root: Release, files: ArtifactRef) => ConvertedRepository | undefined) | undefined;
   fleet?: PlannedFleet | undefined;
   engines: Engines;

@@ -1,5 +1,6 @@
 /**
- * Decides the effect on the plan's check of a Release that cannot be converted, fetched or rendered after the merge.
+ * Handles a Release that cannot be converted, fetched or rendered after the merge, and decides whether that makes the
+ * plan fail.
  * @module
  */
 import type { ConvertedFrom, Release } from "../../../shared/api/mod.ts";
@@ -12,7 +13,10 @@ import type { RenderedSides } from "./render_change.ts";
 import { RenderFailure } from "./side_renderer.ts";
 import type { Exclusion, PlanContext, ReleaseChange } from "./types.ts";
 
-/** The Release without the change, even if its parent or set has yet to create it. */
+/**
+ * The Release as Git defines it before the change, even if the Release or ReleaseSet that manages it has not created it
+ * yet.
+ */
 export interface AtBase extends Pick<RenderedSides, "breaksBase"> {
   release: Release | undefined;
   render: RenderedSides["base"];
@@ -25,8 +29,8 @@ interface Context extends Pick<PlanContext, "standIn"> {
 }
 
 /**
- * Reports that an Argo CD or Flux object cannot be converted. If the base cannot convert it either, the change is not
- * blamed, even if the errors differ.
+ * Reports that an Argo CD or Flux object cannot be converted to a Release. If it cannot be converted before the change
+ * either, the failure is not blamed on the change, even if the two errors differ.
  */
 export function reportConversionError(ctx: Context, change: ReleaseChange, from: ConvertedFrom): void {
   const { error = "", file = "" } = from;
@@ -54,7 +58,10 @@ export function reportRenderFailure(ctx: Context, change: ReleaseChange, failure
   report(ctx, change, existing ? new RenderFailure(breaksBase ? "Limitation" : "Broken", existing.message) : failure);
 }
 
-/** Reports a render failure. An exclusion applies to it, unless the change itself breaks a working application. */
+/**
+ * Reports a render failure. If the user has excluded the application, for example with `--exclude`, the failure does
+ * not fail the plan, unless the change itself breaks an application that worked.
+ */
 function report({ findings, atBase }: Context, { exclusion }: ReleaseChange, failure: RenderFailure): void {
   const worked = atBase.breaksBase || (atBase.render !== undefined && !(atBase.render instanceof RenderFailure));
   const { cause, message } = exclusion && !(failure.cause === "Failure" && worked)
@@ -64,7 +71,10 @@ function report({ findings, atBase }: Context, { exclusion }: ReleaseChange, fai
   else findings.addGap(cause, undefined, message);
 }
 
-/** Turns the gap into a note if the application is excluded, and otherwise names the ways to pass the check. */
+/**
+ * If the application is excluded, turns the problem into a `Limitation`, which does not fail the plan. Otherwise, if
+ * the application is broken or unavailable, adds advice on how to make the plan pass.
+ */
 export function applyExclusion({ cause, message }: Gap, exclusion: Exclusion): Gap {
   const { name, isExcluded } = exclusion;
   if (isExcluded) return { cause: "Limitation", message: `${name} is excluded from the check: ${message}` };

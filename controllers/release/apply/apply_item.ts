@@ -43,8 +43,8 @@ export interface ApplyContext {
   /** Whether to leave the remaining items unsent. */
   shouldYield?(): boolean;
   /**
-   * The Render being applied. If it is set, generated keys that the apply removes from a Secret are saved in a second
-   * Secret.
+   * The Render (snapshot of manifests) being applied. If it is set, and the apply removes a key whose value the chart
+   * had generated from a Secret, such as a random password, that value is saved in a second Secret.
    */
   render?: AppliedRender;
   /** Awaited before an object is deleted for recreation. */
@@ -106,8 +106,8 @@ export async function applyItem(
           owner: outcome.owner,
         };
       case "terminating":
-        // A child Release whose deletion is paused waits for a user. Accept it, so that it does not block the parent's
-        // other manifests.
+        // A Release that is paused while it is being deleted stays until a user acts. Count its manifest as applied, so
+        // that it does not block the other manifests of this apply.
         if (item.group === GROUP && item.kind === "Release" && isDeletionPaused(outcome.live as unknown as Release)) {
           return { state: "accepted", change: "unchanged", modified: false };
         }

@@ -72,8 +72,9 @@ export function createOperatorWaits(ctx: Context): (item: ApplyItem) => Promise<
 }
 
 /**
- * Whether the previous rollout timed out with the same digest of this configuration, and so waited for the same change.
- * A rollback between the two rollouts undoes the change, so the result is then false.
+ * Whether the previous rollout timed out waiting for the same update of the operator's Secret. That is inferred from
+ * the workload's `annotation`, a digest of the Secret's definition, being the same in both rollouts. A rollback between
+ * the two undoes the update, so the result is then false.
  */
 async function hasFailedWith(ctx: Context, item: ApplyItem, { annotation }: ConfigRead): Promise<boolean> {
   const { release, rendered, status: { history = [] } } = ctx;

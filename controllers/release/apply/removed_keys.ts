@@ -84,7 +84,7 @@ export async function saveRemovedKeys(ctx: Context, live: Unstructured, manifest
 }
 
 /**
- * Deletes the values that {@link saveRemovedKeys} has copied, if the applied Secret has them again or still has them.
+ * Deletes each backup value that {@link saveRemovedKeys} has made, if the applied Secret has the same key and value.
  * Call it after an apply.
  */
 export async function dropRestoredKeys(
@@ -119,7 +119,8 @@ async function findGeneratedKeys(
 ): Promise<Map<string, string>> {
   const { renders = [], renderRef: appliedRef } = release.status ?? {};
   const keys = new Map<string, string>();
-  // The Secret comes from an earlier Release, whose records were deleted with it. Any key may therefore be generated.
+  // If another Release applied the Secret, treat every key as generated. The stored manifests that would tell which
+  // keys were generated have been deleted with that Release.
   if (isInherited(live, release) && (await tryGetRender(client, release.metadata, renderRef))?.clusterValues) {
     return new Map(secretData(live).keys().map((key) => [key, renderRef]));
   }

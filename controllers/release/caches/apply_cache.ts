@@ -8,8 +8,8 @@ import { isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 
 export type ApplyResult =
   /**
-   * `modified` means that the apply created the object or changed its generation. `kept` lists the fields that the
-   * apply left alone, because the cluster cannot change them back.
+   * `modified` means that the apply created the object or changed its generation. `kept` lists the fields that keep
+   * their live value, because Kubernetes does not allow changing them back to the value in the manifest.
    */
   | { state: "accepted"; change: "created" | "changed" | "unchanged" | "adopted"; modified?: boolean; kept?: string[] }
   | { state: "waiting"; detail: string }
@@ -64,8 +64,8 @@ export class ApplyCache {
   /** `Target.epoch` at the last apply. */
   epoch: number | undefined;
   /**
-   * The results of the dry runs that check `spec.hub.maxDelete`. The check runs before {@link reset}, so the results
-   * survive a reset and are kept until the apply is complete.
+   * The results of the dry runs that check the deletion limit `spec.hub.maxDelete`. {@link reset} does not clear them,
+   * because the check runs before the reset and its results are needed until the apply is complete.
    */
   readonly dryRuns: ApplyProgress["dryRuns"] = new Map();
   /** Whether the last reconcile stopped before it had applied all objects, only to free its worker. */

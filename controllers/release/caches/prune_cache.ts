@@ -16,7 +16,7 @@ export class PruneCache {
   /** The IDs of the entries that the uninstall identified by `uninstallId` has removed. */
   removed = { uninstallId: "", ids: new Set<string>() };
   /**
-   * The IDs of the inventory entries whose objects were handed over to other Releases before the uninstall could run.
+   * The IDs of the inventory entries whose objects other Releases took over while this Release's uninstall was waiting.
    */
   readonly handedOver = new Set<string>();
   /** Entries recovered from owner labels because the inventory was missing at finalization. */
@@ -32,7 +32,10 @@ export interface PruneResult {
   pending: string[];
   /** Objects that a guard is holding, with the reason. The rollout succeeds without their deletion. */
   held: string[];
-  /** Whether at least one of the `held` objects waits for something that needs no action from a user. */
+  /**
+   * Whether at least one of the `held` objects waits for an event that happens without any user action, such as a
+   * ReleaseSet rendering its next revision.
+   */
   endsByItself?: boolean | undefined;
   /** See `status.deferredPrune`. */
   deferred?: string | undefined;

@@ -78,8 +78,9 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (source instanceof Blocked) return source;
   // A remote that is not fixed to one version can change with any fetch, even if the source's artifact does not.
   if (!source.remotes?.some(({ dependency }) => isMovingRemote(dependency))) waitingForCharts.delete(keyOf(release));
-  // A Release that applies a ConfigMap or Secret waits for its readers, except for those that are blocked. If this
-  // Release was blocked, it may have missed a change of its values, so read them again.
+  // Read the values again if an earlier reconcile stopped before reading them, because they may have changed unnoticed.
+  // A Release that updates a ConfigMap or Secret normally waits for the Releases that read it, but not for blocked
+  // ones.
   const wasBlocked = listReferences(status).some(({ version }) => version === UNREAD);
   const inputs = await renderer.loader.read(release, target, {
     refresh,

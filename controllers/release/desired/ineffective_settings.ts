@@ -28,7 +28,7 @@ export function computeWarnings(ctx: Uses<"release" | "status">, desired: Desire
   ];
 }
 
-/** Returns the part of {@link computeWarnings} that also applies to an observing Release. */
+/** Returns the warnings of {@link computeWarnings} that also apply to a Release with `observeOnly`. */
 export function computeRenderWarnings(
   { release, status }: Uses<"release" | "status">,
   { rendered, objects }: Pick<DesiredState, "rendered" | "objects">,

@@ -1,6 +1,6 @@
 /**
- * Decides which hooks to skip when a Release starts to take over an application that is already deployed. The decision
- * is stored in `status.history`, and applies to the rest of the rollout.
+ * Decides which hooks to skip in a Release's first rollout if the application is already running, for example because
+ * Argo CD or Helm installed it. The decision is stored in `status.history`, and applies to the rest of the rollout.
  * @module
  */
 import {

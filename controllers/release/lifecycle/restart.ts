@@ -106,7 +106,8 @@ async function restartWorkload(
   const { state } = assessment;
   const summary = rendered.mask(assessment.message);
   const entry = managedEntries(ctx.inventory()).find((entry) => entryId(entry) === item.id);
-  // Only the health loop knows which Pods are on lost nodes.
+  // If some Pods are on lost nodes, use the health that is recorded in the inventory. Only the health loop knows about
+  // those Pods, so the assessment above misses them.
   const lost = entry?.pods?.lost?.generation === live.metadata.generation ? entry?.pods?.lost : undefined;
   if (lost && entry?.state === "Healthy") return { skipReason: undefined };
   const cause = lost?.message ?? entry?.cause;

@@ -50,8 +50,8 @@ export async function uninstall(
 }
 
 /**
- * While the Release's deletion is postponed, hands over the objects that other Releases already apply. Their entries
- * stay in the inventory, so that the Release gets the objects back if its removal is reverted.
+ * While the Release's deletion is postponed, transfers ownership of each object that another Release now also renders
+ * to that Release. The objects stay in this Release's inventory, so that it gets them back if its removal is reverted.
  */
 export async function handOverBeforeDeletion(ctx: ReconcileContext): Promise<void> {
   const { release, pruneCache } = ctx;
@@ -68,8 +68,8 @@ function omitHandedOver({ pruneCache }: Uses<"pruneCache">, entries: readonly Ma
 }
 
 /**
- * Hands over the objects that other Releases already apply. This cannot wait for the uninstall, because the uninstall
- * may itself be waiting for those Releases.
+ * Transfers ownership of each object that another Release now also renders to that Release. This cannot wait for the
+ * uninstall, because the uninstall may itself be waiting for those Releases.
  */
 async function handOverClaimed(ctx: UninstallContext, entries: readonly ManagedEntry[]): Promise<void> {
   const records = recordedHooks(ctx.inventory());

@@ -56,8 +56,8 @@ export const manageMode: Mode<Subject> = {
       target: subject.cluster.target,
     });
     if (invalid) return invalid;
-    // Record the overwrites before checking the gates, so that a user can review all Releases at once, including those
-    // that wait for others.
+    // Record `status.overwrites`, the changes that need a manual sync, before checking whether the rollout may start. A
+    // user can then review all Releases at once, including those that still wait for other Releases.
     const status = await recordOverwrites(ctx, subject);
     if (status instanceof Blocked) return status;
     ctx.status = status;

@@ -1,6 +1,6 @@
 /**
- * Postpones the deletion of a child Release with an annotation, and removes that annotation when a revert restores the
- * child.
+ * Postpones the deletion of a Release that was removed from Git, by annotating the Release instead of deleting it.
+ * Removes that annotation when a revert restores the Release.
  * @module
  */
 import {
@@ -18,7 +18,10 @@ import { FAST_POLL_MS } from "../../../shared/release/common/mod.ts";
 import { isStaleChild } from "../../../shared/release/peers/peers.ts";
 import type { Uses } from "../context.ts";
 
-/** Like `removeObject`, except for a paused Release: instead of deleting it, annotates it to postpone its deletion. */
+/**
+ * Like `removeObject`, except for a Release that is paused (`spec.suspend`) and so could not uninstall its objects.
+ * Such a Release is not deleted yet, but gets an annotation that says that its deletion is postponed.
+ */
 export const removeOrPostpone: typeof removeObject = async (target, resource, key, release, options) => {
   const isChild = resource.group === GROUP && resource.kind === RELEASES.kind;
   const child = isChild && await ifReadable((target.unconfined ?? target).client.get<Release>(RELEASES, key));
@@ -34,9 +37,11 @@ export function postponeDeletion(client: KubeClient, child: Release): Promise<vo
 }
 
 /**
- * Cancels a postponed deletion, by removing the annotation, if the Release's parent or ReleaseSet wants it again.
- * @returns the delay in ms until the next check. Polling is needed because the parent or set can be in another shard.
- * The delay is 1 after the annotation is removed, because the reconcile's copy of the Release is then outdated
+ * Cancels a postponed deletion, by removing the annotation, if the Release or ReleaseSet that manages this Release
+ * wants it again.
+ * @returns the delay in ms until the next check. Polling is needed because that manager can be reconciled by another
+ * controller shard. The delay is 1 after the annotation is removed, because the reconcile's copy of the Release is then
+ * outdated
  */
 export async function reviewPostponedDeletion(
   { release, peers, client }: Uses<"release" | "peers" | "client">,

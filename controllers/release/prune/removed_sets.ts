@@ -1,6 +1,6 @@
 /**
- * Deletes the ReleaseSets that were removed from a parent's Render. The parent first adopts their Releases, in order to
- * prune those later.
+ * Deletes the ReleaseSets that were removed from the manifests of a parent, which is a Release that applies other
+ * Releases and ReleaseSets. The parent first becomes the owner of those ReleaseSets' Releases, to prune them later.
  * @module
  */
 import { isReleaseSet, RELEASES } from "../../../shared/api/mod.ts";
@@ -28,9 +28,9 @@ import type { PruneContext, StaleObjects } from "./types.ts";
 import { removeEntries } from "./remove.ts";
 
 /**
- * Deletes the removed ReleaseSets before the rollout reaches its prune, because a set's replacement cannot become
- * healthy while the old set still has the Releases. This uninstalls nothing yet. Returns undefined if there is no set
- * to delete.
+ * Deletes the removed ReleaseSets before the rollout reaches its prune step. A ReleaseSet that replaces one of them, as
+ * in a rename, cannot become healthy while the old one still owns the Releases. This uninstalls nothing yet. Returns
+ * undefined if there is no ReleaseSet to delete.
  */
 export async function pruneSetsEarly(
   ctx: PruneContext,
@@ -55,9 +55,10 @@ function listDeletedSets(changes: ChangeSet): ManagedEntry[] {
 }
 
 /**
- * Adds the Releases of the removed ReleaseSets to the parent's inventory, and deletes the sets. Call it only after
- * `checkPruneLimit` has allowed the prune. The other removed objects are left to the next reconcile, because the
- * Releases may need them to uninstall. Returns undefined if there is no set to delete.
+ * Adds the Releases of the removed ReleaseSets to this Release's inventory, and deletes the ReleaseSets. Call it only
+ * after `checkPruneLimit` has allowed the prune. Other removed objects, such as a Cluster, are left to the next
+ * reconcile, because those Releases may need them in order to uninstall. Returns undefined if there is no ReleaseSet to
+ * delete.
  */
 export async function deleteSets(
   ctx: PruneContext,

@@ -5,7 +5,9 @@ import type { Uses } from "../context.ts";
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {
   entries: readonly ManagedEntry[];
-  /** The error message for each object that could not be handed over to the Release that claims it, by entry ID. */
+  /**
+   * The error message for each object that could not be transferred to the Release that now renders it, by entry ID.
+   */
   handoverErrors: ReadonlyMap<string, string>;
 }
 

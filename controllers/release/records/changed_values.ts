@@ -1,6 +1,6 @@
 /**
- * Finds the ConfigMaps and Secrets that a new Render of an observing Release changes or removes, if other Releases read
- * values from them.
+ * For a Release with `observeOnly`, finds the ConfigMaps and Secrets that its new manifests change or remove, and that
+ * other Releases read values from.
  * @module
  */
 import type { ChangedValues } from "../../../shared/api/history/mod.ts";
@@ -48,7 +48,8 @@ export async function listChangedValues(
     // Read the live object, because Argo CD or Flux may have applied the commit before Convoy saw it.
     const request = target.client.get(DATA_RESOURCES[kind], { namespace, name }, { ...impersonation(release), signal });
     const live = await ignoreForbidden(ignoreNotFound(request));
-    // A deleted object has no timestamp. Use the time at which `InSync` became False, because the deletion caused that.
+    // A deleted object has no timestamp, so estimate the time of deletion. Use the time at which the `InSync` condition
+    // became False, because a missing object makes it False.
     const inSync = findCondition(ctx.status.conditions, "InSync");
     const times = live
       ? live.metadata.managedFields?.map(({ time }) => time)

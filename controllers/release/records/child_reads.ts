@@ -1,6 +1,6 @@
 /**
- * Maintains a parent's `status.childReads`, which lists the files that its children will read once the parent has
- * applied their manifests.
+ * Maintains `status.childReads` of a parent, which is a Release that applies other Releases and ReleaseSets (its
+ * children). The field lists the Git files that the children will read once the parent has applied their manifests.
  * @module
  */
 import { listSourceUses, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
@@ -42,8 +42,8 @@ export async function recordChildReads(ctx: ReconcileContext): Promise<number | 
 }
 
 /**
- * Computes `status.childReads`. It waits for `HEAD_START_MS` after a rollout starts, so that it reads no files for a
- * rollout that applies its manifests within seconds.
+ * Computes `status.childReads`. In the first `HEAD_START_MS` of a rollout, it returns the old value and asks for a
+ * requeue. A rollout that applies its manifests within that time needs no prediction, which saves reading the files.
  */
 async function findChildReads(ctx: ReconcileContext, status: ReleaseStatus): Promise<RecordedReads> {
   const { release, renderer, repositories, artifacts, now } = ctx;
@@ -66,7 +66,8 @@ async function findChildReads(ctx: ReconcileContext, status: ReleaseStatus): Pro
   const load = async (name: string | undefined): Promise<Manifests> =>
     indexManifests(release, (name ? await renderer.loadContent(release, name) : undefined)?.objects ?? [], new Set());
   const manifests = await load(renderRef);
-  // An unfinished rollout may or may not have applied a child's manifest, so compare with each Render that may be live.
+  // Compare each child's new manifest with every earlier version that may be live. There can be several, because an
+  // unfinished rollout may or may not have applied its version.
   const earlier = isApplied ? [history!.at(-2)?.renderRef] : [applied, ...next && last ? [last.renderRef] : []];
   const previous = await Promise.all(earlier.map(load));
   const predictor = new ReadPredictor(ctx, use, repository, manifests);

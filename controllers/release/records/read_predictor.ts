@@ -1,5 +1,6 @@
 /**
- * Predicts which files of the parent's Git branch a child will read, from the child's manifest and without applying it.
+ * Predicts which Git files a Release or ReleaseSet will read, from its manifest and without applying it. That object is
+ * called the child, and the Release that applies it the parent. Only files on the parent's branch are predicted.
  * @module
  */
 import { posix } from "node:path";
@@ -31,12 +32,13 @@ import { parseEntryId } from "../../../shared/status/inventory/mod.ts";
 import type { ReconcileContext } from "../context.ts";
 import { indexManifests, type Manifests } from "../status/manifest_differences.ts";
 
-/** The deepest nesting of parents that is rendered below one child. */
+/** A child can apply further Releases, which can do the same. This is the number of such levels that are rendered. */
 const MAX_DEPTH = 5;
 
 /**
- * What a child's manifest expands to. `releases` has its Releases, keyed by the settings that select their files.
- * `paths` has the other paths that it reads, such as the files of a ReleaseSet's items.
+ * What a child Release or ReleaseSet reads. `releases` has the Release itself, or those that the ReleaseSet generates,
+ * keyed by the settings that select their files. `paths` has the other paths, such as the files from which a ReleaseSet
+ * gets its list of applications.
  */
 interface Expansion {
   releases: Map<string, Release>;
@@ -44,16 +46,19 @@ interface Expansion {
 }
 
 /**
- * Predicts the files that the children in one Render read at one commit. The manifests can be malformed, because the
- * API server has not validated them.
+ * Predicts the files that the Releases and ReleaseSets among a parent's rendered manifests read at one commit. The
+ * manifests can be malformed, because the API server has not validated them.
  */
 export class ReadPredictor {
   readonly #hub = new HubChanges();
   readonly #view: HubView;
-  /** The nested parents that were rendered for the current child. */
+  /**
+   * The Releases below the current child that apply further Releases and were already rendered, so that none is
+   * rendered twice.
+   */
   readonly #parents = new Set<string>();
 
-  /** @param use the parent's input that reads `repository` */
+  /** @param use the parent Release, or a copy whose source is its Helm values repository if that is `repository` */
   constructor(
     private readonly ctx: ReconcileContext,
     private readonly use: Release,
@@ -66,8 +71,8 @@ export class ReadPredictor {
   }
 
   /**
-   * Returns the paths that the manifest's Releases read. It omits a Release that reads the same files under every
-   * manifest in `previous`.
+   * Returns the paths that a child reads under its new `manifest`, omitting those that are not new. A Release's paths
+   * are omitted if all of the child's `previous` manifests yield a Release with the same settings for selecting files.
    * @throws ArtifactError
    */
   async listNewReads(id: string, manifest: Unstructured, previous: (Unstructured | undefined)[]): Promise<string[]> {
@@ -92,8 +97,9 @@ export class ReadPredictor {
   }
 
   /**
-   * Returns the GitRepository from which to read the files of the repository `key`. Returns undefined if `key` follows
-   * another branch than the parent. If `key` does not exist, it is assumed to be the parent's repository.
+   * Given the key of a GitRepository that a child uses, returns the GitRepository whose fetched files can stand in for
+   * it. Returns undefined if the child's repository follows another branch than the parent's. If no GitRepository has
+   * that key, it returns the parent's.
    */
   #findRepository(key: string): GitRepository | undefined {
     const { repository } = this;
@@ -127,8 +133,8 @@ export class ReadPredictor {
   }
 
   /**
-   * Returns the specs of a ReleaseSet's Releases and the files that define its items. If the set cannot be fully
-   * resolved, it falls back on the set's template and the paths in its spec.
+   * Returns the specs of a ReleaseSet's Releases, and the files that define its list of applications (`spec.items`). If
+   * the ReleaseSet cannot be fully resolved, it falls back on its template and the paths in its spec.
    */
   async #resolve({ metadata, spec: written }: ReleaseSet): Promise<{ specs: unknown[]; paths: string[] }> {
     const template = getField(written, "template", "spec");
@@ -150,7 +156,8 @@ export class ReadPredictor {
     const { directories = [], files: patterns = [] } = spec?.items?.git ?? {};
     const items = [...directories, ...patterns].map(toFixedPath);
     const path = toFixedPath(getString(template, "source", "git", "path") ?? ".");
-    // Omit a template path that has no fixed prefix if the set has item patterns, because those are more specific.
+    // A template path with an expression in its first folder is reduced to ".", the whole repository. Omit it if
+    // `spec.items.git` has patterns, such as `apps/*`, because those are more specific.
     const isNamed = getField(template, "source", "git") !== undefined && (path !== "." || items.length === 0);
     return { specs: [...specs, template], paths: [...items, ...isNamed ? [path] : []] };
   }
@@ -162,7 +169,8 @@ export class ReadPredictor {
       .map((use) => use && this.#findRepository(sourceObjectKey(use))?.status?.artifact);
     const paths = values ? [...(await recordValuesReads(artifacts, values, render.helm, tenant)).reached] : [];
     if (!git || !own || git.path.includes("${{")) return paths;
-    // The files that a conversion reads are only known after running it, so assume the whole repository.
+    // Assume that a Release that converts an Argo CD or Flux repository reads all of it, because its files are known
+    // only after running the conversion.
     if (render.convert) return ["."];
     const { reached } = await recordSourceReads(artifacts, own, git.path, render, tenant);
     paths.push(...listNamedPaths(release.spec), ...reached.map((path) => posix.join(".", path)));
@@ -180,8 +188,9 @@ export class ReadPredictor {
   }
 
   /**
-   * Renders a child that is itself a parent, and returns no objects if that fails. It uses the namespace and
-   * permissions of the Release being reconciled, because the API server has not admitted the child's own yet.
+   * Renders a child that applies further Releases, and returns no objects if that fails. It uses the namespace and
+   * permissions of the Release being reconciled. Those in the child's manifest cannot be trusted, because the API
+   * server's admission has not checked that manifest yet.
    */
   async #render({ metadata: { name }, spec: child }: Release, artifact: ArtifactRef): Promise<readonly Unstructured[]> {
     const { ctx, use: { metadata, spec: { source } } } = this;

@@ -1,6 +1,6 @@
 /**
- * Records that another tool has updated a ConfigMap or Secret that a Release reads, and that the Render stayed the
- * same.
+ * Records the times at which another tool updated a ConfigMap or Secret that a Release reads values from, if the update
+ * did not change the Release's rendered manifests.
  * @module
  */
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
@@ -15,8 +15,9 @@ export interface Confirmation {
 }
 
 /**
- * Adds the times of newer ConfigMap and Secret updates to `row.unchangedBy`, if the row is for the confirmed Render.
- * Returns the same row if there is nothing to add.
+ * Records in `row.unchangedBy` when each ConfigMap and Secret in `read` was updated, if that is later than the time
+ * that `row` already has. `row` is the status entry of a Render (snapshot of manifests). It is returned as it is if it
+ * describes another Render than `renderRef`, or if there is nothing to add.
  */
 export function recordUnchangedValues<T extends Row>(row: T, { renderRef, read }: Confirmation): T {
   const updates = [...row.renderRef === renderRef && read || []].flatMap(([reference, { writtenAt }]) =>

@@ -1,7 +1,8 @@
 /**
- * Finds untracked objects after the hub is restored from a backup. All Releases of a cluster share one search of all
- * kinds, and each then lists only the kinds in which that search found its owner label. The shared result misses no
- * kind, because a restored Release applies nothing before this check.
+ * After Convoy's own data is restored from a backup, finds the live objects that have a Release's owner label but are
+ * missing from its inventory. All Releases of a cluster share one search of all kinds. Each Release then lists only the
+ * kinds in which that search found its label. Reusing the search is safe, because a restored Release applies nothing
+ * before this check, and so cannot have added objects of another kind.
  * @module
  */
 import { getRestoreState } from "../../../shared/api/mod.ts";
@@ -17,7 +18,9 @@ const MAX_AGE_MS = 60_000;
 type Owners = Map<string, Set<string | undefined>>;
 
 interface Search {
-  /** Identifies the hub's restore and the state of the cluster, so that restoring either one starts a new search. */
+  /**
+   * Identifies the latest restore of Convoy's data and of the cluster, so that restoring either starts a new search.
+   */
   basis: string;
   expiresAt: number;
   owners: Promise<Owners>;
@@ -33,7 +36,7 @@ type Context = Uses<"release" | "target" | "signal" | "inventory" | "clock">;
  */
 export async function findUntrackedAfterRestore(ctx: Context): Promise<Recovery> {
   const { metadata, spec } = ctx.release;
-  // A parent also has objects in the hub, which the shared search of the cluster does not cover.
+  // A Release with `spec.hub` also has objects in Convoy's own API server, which the shared search does not cover.
   if (spec.hub) return await findUntracked(ctx);
   const owners = await joinSearch(ctx);
   return await findUntracked(ctx, (kind) => owners.get(formatKind(kind))?.has(metadata.uid) ?? true);

@@ -1,7 +1,7 @@
 /**
- * Finds what a new Release would overwrite in objects that a lost Release deployed. A Release is lost if the hub no
- * longer has it, for example after the hub's store was lost. The changes need a review, because only the lost Release
- * knew whether the source's current version had been rolled back or held.
+ * Finds what a new Release would overwrite in the objects that an earlier Release of the same name has left on the
+ * cluster, for example because Convoy's store was lost. A user must review these changes, because only the earlier
+ * Release knew whether the source's current version had been rolled back or was being kept from rolling out.
  * @module
  */
 import {
@@ -26,9 +26,10 @@ import type { Uses } from "../context.ts";
 const MAX_OBJECTS = 5;
 
 /**
- * Returns the status with `overwrites` for this Render, which the gate for manual syncs reads. Returns `Blocked` while the
- * cluster fails to say who owns an object.
- * @throws TargetError, TransportError if the target cannot be reached
+ * Returns the status with `overwrites`, which lists the objects of an earlier Release that the rendered manifests would
+ * change. The check whether a rollout needs a manual sync reads that field. Returns `Blocked` if the owner of an object
+ * cannot be read because of a transient error.
+ * @throws TargetError, TransportError if the target cluster cannot be reached
  */
 export async function recordOverwrites(
   reconcile: Uses<"release" | "status" | "signal" | "clock" | "applyCache">,
@@ -37,15 +38,16 @@ export async function recordOverwrites(
   const ctx = { ...reconcile, target };
   const { release, status, applyCache } = ctx;
   const { overwrites, ...rest } = status;
-  // Skip this check after a restore, and for a converted Release that `convoy switch` lets take over from Argo CD or
-  // Flux. Both have checks of their own.
+  // Two kinds of Release skip this check, because they have checks of their own: one that was restored from a backup,
+  // and one that takes over from Argo CD or Flux through `convoy switch`.
   const isChecked = getRestoreState(release) || (release.spec.convertedFrom && status.observedSince);
   if (activeRender(status) || isChecked) return overwrites ? rest : status;
   if (overwrites?.renderRef === renderRef && status.approval?.renderRef === renderRef) return status;
   const inputs = `${renderRef} ${release.metadata.generation}`;
   if (applyCache.overwritesNothing === inputs) return rest;
-  // Skip objects in the hub, such as child Releases, because they keep their owner labels when their parent is deleted.
-  // Each child runs this check itself.
+  // Skip objects that are applied to Convoy's own API server, such as child Releases. They keep their owner label when
+  // their parent Release is deleted, so the label does not show that a Release was lost. Each child Release runs this
+  // check for its own objects.
   const items = all.filter(({ group, object }) => !goesToHub(release, group) && !findSkipMarker(object));
   const isInherited = await hasFormerOwner(ctx, items);
   if (typeof isInherited !== "boolean") return isInherited;
@@ -55,8 +57,8 @@ export async function recordOverwrites(
     return rest;
   }
   const { approval } = status;
-  // Under manual sync, an approval that names no revision may be older than this check, so it does not cover the
-  // overwrites.
+  // When overwrites are first found, an existing approval stays valid only if its sync request named a revision or a
+  // Render. Any other approval may have been given before the user could see the overwrites.
   const isUnnamed = approval && !overwrites &&
     !release.metadata.annotations?.[SYNC_APPROVES]?.startsWith(`${approval.request} `);
   return {
@@ -83,7 +85,8 @@ async function hasFormerOwner(
   let failure: Blocked | undefined;
   await forEachLimit(items, async (item) => {
     if (isFound || !item.resource) return;
-    // The watches hold all objects with an owner label, so most installs need no request here.
+    // Skip the request if a watch shows that the object is missing. The watches contain every object that has Convoy's
+    // owner label, so most first installs send no request here.
     const watched = findWatched(target, item);
     if (watched && !watched.object) return;
     if (!watched) watchAfterBurst(target, item, clock.monotonic());

@@ -154,7 +154,8 @@ export function toRolloutResult(
 }
 
 /**
- * Returns the value for `status.keptFields`. An object that this reconcile has not applied keeps its previous entry.
+ * Returns `status.keptFields`, which lists the fields that keep their live value because the cluster cannot change them
+ * back, such as the size of an expanded volume. An object that this reconcile has not applied keeps its previous entry.
  */
 function collectKeptFields(
   { status, applyCache: { results } }: Uses<"status" | "applyCache">,

@@ -8,8 +8,9 @@ import type { Uses } from "../context.ts";
 import type { Wave } from "./evaluate.ts";
 
 /**
- * Returns the rollout's timeout in ms. If the Release replaces a tool that has no timeout, `spec.timeout` is extended
- * up to a limit: it restarts with each wave, and does not expire while objects are progressing without a fault.
+ * Returns the rollout's timeout in ms, which is normally `spec.timeout`. It is longer if the Release was converted from
+ * an Argo CD or Flux object that had no timeout. `spec.timeout` then counts from the end of the latest wave, and does
+ * not expire while all unhealthy objects are progressing without a Pod failure. `getExtendedLimit` caps the total.
  */
 export function getRolloutTimeout(
   { release, status, now, inventory }: Uses<"release" | "status" | "now" | "inventory">,
@@ -24,7 +25,7 @@ export function getRolloutTimeout(
   const progressAt = awaited.length > 0 && awaited.every(isProgressing) && rolloutStatus(status) === "Unknown"
     ? now
     : Math.max(startedAt, ...waves.map(({ finishedAt }) => Date.parse(finishedAt ?? "") || 0));
-  // Retries share the limit.
+  // Count the limit from the rollout's first attempt, so that a retry does not reset it.
   const limitAt = Date.parse(status.history?.at(-1)?.startedAt ?? "") + limit || 0;
   return Math.max(timeout, Math.min(progressAt + timeout, limitAt) - startedAt);
 }

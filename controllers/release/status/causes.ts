@@ -60,8 +60,8 @@ export function takeCauses(
       !(trigger === "Sync" && awaitsFetch) &&
       (!isFallback || IN_PLACE.includes(trigger) || trigger === "Unpause" && plan.rollout === "Retry"),
   );
-  // Drop repeated edits, because one apply covers all edits since the last one. For example, a root can update an
-  // observing Release many times before its first apply.
+  // List repeated edits of the Release as one cause, because one apply deploys all of them. For example, a parent
+  // Release can update a Release with `spec.observeOnly` many times before that Release first applies anything.
   const causes = selectCauses(builder, before, desired, pending, hasDrift).filter((cause, index, all) =>
     !all.slice(0, index).some((other) => repeatsEdit(cause, other))
   );
@@ -94,7 +94,7 @@ function selectCauses(
   const actions = select("Restart", "PruneConfirmation");
   if (plan.rollout === "Start") {
     const requests = [...select("Unpause"), ...select("Unpin"), ...select(...SPEC)]
-      // If the Release has only observed until now, its creation is not the cause of this rollout.
+      // If the Release has had `spec.observeOnly` until now, its creation is not the cause of this rollout.
       .filter(({ trigger }) => trigger !== "Creation" || !before.observedSince);
     const main = findStartCause(builder, before, desired, [...requests, ...select("Resume")], select("Sync")[0]);
     return [...new Set([main, ...requests, ...overrides, ...actions])];

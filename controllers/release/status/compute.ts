@@ -77,8 +77,8 @@ export function computeStatus(
     return { status };
   }
 
-  // A Release whose deletion is postponed may hand objects over. Mark it as interrupted, so that a revert starts a
-  // rollout that takes them back.
+  // While its deletion is postponed, other Releases may take over this Release's objects. Set `interruptedBy`, so that
+  // reverting the commit that removed this Release starts a rollout, which takes the objects back.
   if (isDeletionPostponed(release) && !release.spec.suspend) status.interruptedBy ??= "Handover";
   recordApproval(builder, outcome);
   if (applied.reason === "WaitingForSync") {
@@ -183,8 +183,8 @@ export function hasChildren(release: Release, inventory: ReleaseInventory | unde
  */
 function recordRollout(builder: StatusBuilder, rollout: RolloutResult | undefined): void {
   const { status, release } = builder;
-  // Reset these fields in every reconcile. A user who confirms a blocked prune must confirm only the removed
-  // ReleaseSets that the `Applied` condition currently lists.
+  // Overwrite these fields even if there is no rollout. `unconfirmedSets` tells a user who confirms a blocked prune
+  // which ReleaseSets will be deleted, so it must not keep any that the `Applied` condition no longer lists.
   status.unconfirmedSets = rollout?.unconfirmedSets;
   status.isPruning = rollout?.isPruning;
   if (!rollout) return;
@@ -212,8 +212,9 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult | undefine
   status.renderRef = completed.renderRef;
   // A stored Render says nothing about the submodules of the revision that follows it.
   const submodules = completed.source?.digest === undefined ? pickSubmodules(status.source) : {};
-  // A revert in the source starts no rollout, but sets `digest` again, which ends the rollback. Keep the rollback's ID,
-  // so that a later pin is not mistaken for that rollback.
+  // A rollback ends when the Release applies its source again, which sets `source.digest`. If the bad commit was
+  // reverted, that happens without a new rollout, so the rollback is ended here. Keep only its ID, so that pinning the
+  // Release to a Render later is not mistaken for the same rollback.
   const stored = status.source?.rollback;
   const rollback = stored && (completed.source?.digest === undefined ? stored : { id: stored.id });
   status.source = completed.source && { ...completed.source, ...submodules, ...rollback && { rollback } };

@@ -1,6 +1,7 @@
 /**
- * Sets the condition `Delayed` when the hub keeps rejecting a write. Only a reconcile that runs to its end removes the
- * condition, because the rejected write can come after the status is computed.
+ * Sets the condition `Delayed` when Convoy's API server keeps rejecting a write of the Release controller. The
+ * condition is removed only at the end of a complete reconcile. Removing it while the status is computed would be too
+ * early, because the rejected write can come after that.
  * @module
  */
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
@@ -14,7 +15,7 @@ export function hasFailedWrite(status: ReleaseStatus | undefined): boolean {
 
 /**
  * Adds the condition `Delayed` to the stored status. It changes no other field, because the newly computed status may
- * be what the hub rejects.
+ * be the write that Convoy's API server rejects.
  */
 export async function reportFailedWrite(deps: ReconcilerDeps, cached: Release, message: string): Promise<void> {
   const release = deps.writer.writeCache.newest(cached);

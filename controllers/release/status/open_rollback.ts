@@ -1,6 +1,7 @@
 /**
- * Maintains `status.source.rollback`, which lists the Renders that a user has rolled back. They are not deployed again
- * until a user names the revision with the fix, or a fix is deployed.
+ * Maintains `status.source.rollback`, which lists the Renders that a user has rolled back. Convoy does not deploy them
+ * again while that rollback is open. It is open until another Render is rolled out from the source, or until a user
+ * unpins the Release and names the revision that has the fix.
  * @module
  */
 import { withChangingCommit } from "../../../shared/api/history/mod.ts";
@@ -12,8 +13,8 @@ import type { StatusBuilder } from "./builder.ts";
 const MAX_UNDONE = 10;
 
 /**
- * Records the Renders that a rollback undoes, once the rollback's rollout has started. These are all Renders that the
- * Release has rolled out since it last ran the rollback's target.
+ * Records the Renders that a rollback undoes, once the rollback's rollout has started. For example, if the Release has
+ * rolled out A, B and C, a rollback to A undoes B and C.
  */
 export function recordRollback({ release, status, wallTime }: StatusBuilder): void {
   const { history = [], source } = status;
@@ -28,12 +29,14 @@ export function recordRollback({ release, status, wallTime }: StatusBuilder): vo
   if (added.length === 0) return;
   const undone = [...known, ...added].slice(0, MAX_UNDONE);
   const id = `${history.at(-1)!.startedAt} ${undone[0]!.renderRef}`;
-  // The Release stops following its source now, even if the rollback is never applied completely.
+  // Drop `source.digest` already, so that the status shows that the Release no longer follows its source, even if the
+  // rollback is never applied completely.
   status.source = { ...pickRevisions(source), ...pickSubmodules(source), rollback: { id, undone } };
 }
 
 /**
- * Removes `status.source.rollback`. Call it when a rollout starts for another Render from the source or the ReleaseSet.
+ * Removes `status.source.rollback`. Call it when the Release's spec, rather than a pin, yields a Render that differs
+ * from that of the previous rollout.
  */
 export function forgetRollback({ status }: StatusBuilder): void {
   if (!status.source?.rollback) return;

@@ -13,7 +13,10 @@ export interface Outcome extends Attempt {
   /** The result of `recordStart`, if an apply was started or continued. */
   started?: ReleaseStatus;
   rollout?: RolloutResult;
-  /** The ConfigMaps and Secrets that a new observed Render changes, and that other Releases read values from. */
+  /**
+   * The ConfigMaps and Secrets that differ between the previous and the new Render of a Release with
+   * `spec.observeOnly`. It lists only those from which a Release reads values.
+   */
   changedValues?: ChangedValues[];
   retirement?: "InProgress" | "Done";
   action?: ActionProgress | undefined;

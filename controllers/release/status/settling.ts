@@ -1,6 +1,7 @@
 /**
- * Marks a successful rollout or lifecycle action as settling while its new Pods have yet to prove that they stay up.
- * The mark is in the same status write as the success, because code that waits for the Release relies on it.
+ * Marks a successful rollout or lifecycle action, such as a restart, as *settling*: its new Pods are ready, but are
+ * still being watched for an early crash. The mark is written together with the success. Otherwise a client that waits
+ * for the Release could take the success as final.
  * @module
  */
 import type { InventoryEntry, ReleaseInventory, ReleaseStatus } from "../../../shared/api/mod.ts";
@@ -16,8 +17,8 @@ export function markSettling(
 }
 
 /**
- * Sets `isSettling` on the successful rollouts in the history that `recordEarlyCrash` can still revoke. A success that
- * was already reported without the mark never gets it.
+ * Sets `isSettling` on the successful rollouts in the history that `recordEarlyCrash` would still mark as failed if
+ * their Pods crashed. A success that the previous status showed without `isSettling` never gets it.
  */
 function markRollouts(
   before: ReleaseStatus,

@@ -21,8 +21,8 @@ import { recordRollback } from "./open_rollback.ts";
 import { describeVersion, isVerified } from "./versions.ts";
 
 /**
- * Fills in `appliedOverrides`, `appliedGeneration` and other fields that an earlier version did not write. They are
- * derived from the conditions, so that upgrading Convoy reapplies nothing that was already applied.
+ * Fills in `appliedOverrides`, `appliedGeneration` and other status fields that an earlier version of Convoy did not
+ * write. They are derived from the stored status, so that upgrading Convoy reapplies nothing that was already applied.
  */
 export function migrateStatus({ release, status, wallTime }: StatusBuilder): void {
   const active = activeRender(status);
@@ -30,8 +30,8 @@ export function migrateStatus({ release, status, wallTime }: StatusBuilder): voi
   const applied = findCondition(status.conditions, "Applied");
   const { reason = "" } = applied ?? {};
   const request = release.metadata.annotations?.[SYNC_REQUESTED_AT];
-  // Version 0.1.0 did not record which sync request it had handled, and never requested a fetch. Treat the request as
-  // handled unless it has a pending fetch.
+  // Treat the current sync request as handled, because Convoy 0.1.0 did not record which request it had handled. A
+  // request that also asks for a fetch of the source stays pending, because 0.1.0 never created such requests.
   if (!pendingFetchRequest(release)) status.handledSyncRequest = request;
   const names = (list: readonly { name: string }[] = []) => list.map((m) => m.name).join();
   const hasSameMutations = names(status.mutations) === names(activeMutations(release, wallTime));
@@ -63,16 +63,18 @@ export function migrateRollback(builder: StatusBuilder): void {
     const rollback = { id: `${entry.startedAt} ${renderRef}`, ...isOpen && { undone: [{ renderRef, revision }] } };
     builder.status.source = { ...source, rollback };
   }
-  // A manual rollback that only pinned the result of an automatic one has no history entry, so record it from the pin.
+  // A user may have rolled back to the Render that an automatic rollback had already restored. That only sets
+  // `spec.pin` and adds no history entry, so derive the rollback from the pin.
   recordRollback(builder);
 }
 
 /**
- * Adds the versions to a status that lacks them, such as one that an earlier version of Convoy wrote. It reads the
- * stored Render, so it also works for a Release that is paused or whose cluster is unreachable.
+ * Adds `status.versions`, the deployed chart and images, if it is missing, for example because an earlier version of
+ * Convoy wrote the status. It reads the stored Render, so it also works for a Release that is paused or whose cluster
+ * is unreachable.
  *
- * If the latest rollout has not succeeded, `running` stays unset, because the status does not record which mutations
- * the earlier rollouts applied.
+ * If the latest rollout has not succeeded, `versions.running` stays unset. An earlier rollout may still be running, and
+ * the status does not record which patches from `spec.mutations` that rollout applied.
  */
 export async function addMissingVersions(
   { release, wallTime, renderer }: Uses<"release" | "wallTime" | "renderer">,
@@ -83,7 +85,8 @@ export async function addMissingVersions(
     return status;
   }
   const hasOverrides = status.appliedOverrides !== "none";
-  // The applied version cannot be computed if its overrides are no longer in the spec. The next apply records it.
+  // Give up if `spec.mutations` or the suspension has changed since the last apply, because the applied manifests
+  // cannot be reconstructed then. The next apply records the versions.
   if (hasOverrides && status.appliedOverrides !== overridesDigest(release, wallTime)) return status;
   const rendered = await renderer.load(release, row, {});
   if (rendered instanceof Blocked) return status;

@@ -98,8 +98,8 @@ async function describeOutdatedReader(ctx: ReaderContext, target: Target): Promi
     if (uid === release.metadata.uid || deletionTimestamp) continue;
     for (const reference of listReferences(reader.status)) {
       const { kind, name, clusterNamespace, supplier = "" } = reference;
-      // A Release that was blocked may have just read the old values, and be about to report a success with them. Its
-      // status does not show that yet, so use what its latest reconcile has read.
+      // If the reader's status says that it has not read this ConfigMap or Secret, use the version that its latest
+      // reconcile has read. That reconcile may have just read the old data, and be about to report a success with it.
       const read = reader.kind === "Release" ? ctx.valueReads.get(keyOf(reader)) : undefined;
       const { version } = reference.version === UNREAD && read?.get(formatReference(reference)) || reference;
       const location = locate(reader, reference);

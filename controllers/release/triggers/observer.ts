@@ -14,8 +14,8 @@ export const onInventoryChange: Trigger = ({ inventories, releases, writer }, en
     const release = releases.get(key);
     const needsCorrection = release?.spec.drift.mode === "Correct" && driftChanged(old, inventory);
     if (needsCorrection || hooksChanged(old, inventory)) return enqueue.add(key, true);
-    // Render again after drift, because the other tool may have deployed another chart revision with other generated
-    // values.
+    // Render a Helm Release with `spec.observeOnly` again when its drift changes. Argo CD or Flux may have upgraded the
+    // Helm release, and so changed the values that the chart generates, such as random passwords.
     if (release?.spec.observeOnly && release.spec.render.helm && driftChanged(old, inventory)) enqueue.add(key);
     // A change in the number of entries is the controller's own write and gets no priority.
     if (healthChanged(old, inventory)) return enqueue.add(key, old.inventory?.length === inventory.inventory?.length);
@@ -36,7 +36,8 @@ export const onStalenessChange: Trigger = ({ heartbeats, releases }, enqueue) =>
   return [heartbeats.onChange(() => {
     const states = new Map<string, string>();
     for (const release of releases.list()) {
-      // Skip a Release without a status, because it is still queued. Its first reconcile checks for stale results.
+      // Skip a Release without a status, because it is still queued. Its first reconcile checks by itself whether the
+      // health and drift results are outdated.
       if (!release.status?.conditions) continue;
       if (!isUnfinished(release) && release.spec.drift.mode !== "Correct") continue;
       const key = keyOf(release);

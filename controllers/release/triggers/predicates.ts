@@ -75,8 +75,9 @@ export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory
 }
 
 /**
- * Whether Pods that were settling have changed in a way that `markSettling` reports. The start of settling needs no
- * check here, because it comes with a change of the object's health state.
+ * Whether an object's Pods were in the phase `Settling`, in which a crash still fails the rollout, and have changed in
+ * a way that affects `markSettling`. Entering that phase needs no check here, because the object's health state changes
+ * at the same time.
  */
 function hasSettled(before: InventoryEntry["pods"], after: InventoryEntry["pods"]): boolean {
   if (before?.phase !== "Settling") return false;

@@ -42,8 +42,8 @@ export const onReleaseProgress: Trigger = ({ releases, inventories, peers, commi
   };
   return [releases.addHandler({
     onUpdate(old, release) {
-      // The annotation that orphans a Release ends a waiting uninstall. It changes no generation, so enqueue the
-      // Release here.
+      // Enqueue a terminating Release when it gets the annotation `deletion-policy: orphan`, because it then no longer
+      // has to wait for its uninstall. An annotation does not change the generation, so it would trigger no reconcile.
       if (release.metadata.deletionTimestamp && isOrphaned(release) && !isOrphaned(old)) enqueue.add(keyOf(release));
       if (isDeletionPostponed(release) !== isDeletionPostponed(old)) enqueue.add(keyOf(release));
       const parent = isDeletionPaused(release) !== isDeletionPaused(old) && getOwner(release)?.release;

@@ -1,6 +1,7 @@
 /**
- * Computes digests that show whether a Cluster or a source has changed in a way that matters to an idle set. They omit
- * the status fields that change with the work of other sets, such as `lastFetchTime`.
+ * Computes digests that show whether a Cluster or a source has changed in a way that requires an idle ReleaseSet, one
+ * with no work in progress, to be reconciled. The digests omit status fields that change all the time without affecting
+ * such a set, such as `lastFetchTime`.
  * @module
  */
 import { hash } from "node:crypto";

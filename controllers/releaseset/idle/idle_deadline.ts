@@ -1,6 +1,7 @@
 /**
- * Decides how long a set can go without a reconcile. It checks the inputs whose changes no informer cache shows: the
- * clock, artifacts and the set's own caches.
+ * Decides how long a ReleaseSet can go without a reconcile. `IdleSets` notices changes in the informer caches. This
+ * module checks what else can change a reconcile's result: the current time, the readability of source artifacts, and
+ * the state that the controller keeps in memory for the set.
  * @module
  */
 import { clusterKey, durationMs, pendingSetFetch } from "../../../shared/api/mod.ts";
@@ -13,9 +14,10 @@ import type { Pass } from "../load.ts";
 import type { CurrentInputs } from "../revisions/current_inputs.ts";
 
 /**
- * Returns the next deadline of a set that is not busy, in ms since the epoch. A deadline, such as the expiry of a pin,
- * can change the set's decision although no input has changed. Returns undefined if the set must keep polling.
- * Whenever the planner depends on the current time, it must set `requeueAt` or have its deadline listed here.
+ * Returns when a ReleaseSet with no work in progress needs its next reconcile even if no object changes, in ms since
+ * the epoch. An example is the `expiresAt` of a Cluster's freeze. Returns undefined if the set must keep polling.
+ *
+ * Any rollout decision that depends on the current time must either set `requeueAt` or add its deadline here.
  */
 export function findIdleDeadline(
   deps: SetDeps,
@@ -41,16 +43,20 @@ export function findIdleDeadline(
 
 function needsPolling({ set, cache }: Pass, { sources }: CurrentInputs, { addedSince }: Decision): boolean {
   const { writer, soakTimer, differences, inputs: { sourceCache } } = cache;
-  // The timers of soak periods and of `deletionDelay` advance with each reconcile.
+  // Poll while a step's soak period or the `deletionDelay` is running, because only reconciles advance those timers.
   return soakTimer.isRunning || addedSince !== undefined ||
-    // Recent and rejected writes expire.
+    // Poll while the writer remembers recent or rejected writes of Releases, because those records expire with time.
     writer.written.size > 0 || writer.rejected.size > 0 ||
-    // Only a poll notices that a source has handled the set's sync request, because the sweep ignores that field.
+    // Poll until the sources have handled the set's sync request, because the check for changes of idle sets ignores
+    // their `status.handledSyncRequests`.
     pendingSetFetch(set) !== undefined ||
-    // During a brief wait for a source, the set keeps its previous inputs, so it must read them again soon.
+    // Poll during a wait for a source that is too short to be reported, because the set is still using its previous
+    // inputs.
     sources.isBrief === true ||
-    // The set is still pinning the sources of its Releases in place, and the next reconcile continues that.
+    // Poll while `pinInPlace` is fixing existing Releases to the source revisions that they run, which can take several
+    // reconciles.
     sourceCache.inPlace !== undefined ||
-    // An artifact can become readable without a change of its source.
+    // Poll if a comparison of revisions or the resolution of a source has failed. The cause may be an unreadable
+    // artifact, which can become readable without any change of the source object.
     differences.hasUnknown || sources.pins.values().some((pin) => "message" in pin);
 }

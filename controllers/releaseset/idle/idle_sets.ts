@@ -11,8 +11,9 @@ import type { SetDeps } from "../deps.ts";
 import { type Read, ReadRecorder } from "./read_recorder.ts";
 
 /**
- * The interval of the sweep, and of the polls of a set that is not busy. This interval plus the delay with which a
- * Release updates its own status must stay below 10 s.
+ * How often idle ReleaseSets are checked for changed inputs, and how often a set with no work in progress polls if it
+ * cannot be idle. A set's status may lag at most 10 s behind its Releases. This interval plus the delay with which a
+ * Release updates its own status must therefore stay below 10 s.
  */
 export const IDLE_MS = 7_000;
 
@@ -67,7 +68,8 @@ export class IdleSets {
         forget: (key) => checks.forget(key),
         reader(set, find) {
           const read = checks.reader(set, find);
-          // A check stops when nothing reads its result, so a set that reads one must keep polling.
+          // A set that reads the result of a promotion check, such as a Prometheus query, must keep polling, because
+          // the check is stopped when nothing reads its result.
           return (request) => (recorder.discard(), read(request));
         },
       },
@@ -79,13 +81,14 @@ export class IdleSets {
           return version;
         },
       },
-      // Previews need no tracking, because each new preview enqueues its set.
+      // The preview renderer needs no tracking, because it enqueues the set whenever it has a new result.
       previewRenderer,
       // These need no tracking. They affect a result only after an API request, which `ReadRecorder` notices.
       client: deps.client,
       writeCache: deps.writeCache,
       events: deps.events,
-      // `findIdleDeadline` covers the time and unreadable artifacts.
+      // These need no tracking. `findIdleDeadline` schedules the reconciles that depend on the time, and keeps a set
+      // polling while an artifact is unreadable.
       clock: deps.clock,
       artifacts: deps.artifacts,
     };

@@ -21,8 +21,8 @@ const CONSTANT_MEMBERS = new Set(["addIndex", "resource"]);
 
 export class ReadRecorder {
   /**
-   * The reads of the running task. `reads` becomes undefined when the task ends, or when it uses an input whose read
-   * cannot be repeated.
+   * The reads of the function that {@link record} is running. `reads` becomes undefined when that function ends, or
+   * when it uses an input that cannot be checked again later, such as the response to an API request.
    */
   readonly #task = new AsyncLocalStorage<{ reads: Set<Read> | undefined }>();
   /** The latest result of each read, by ID. Sets share it, because many of them read the same Clusters and sources. */

@@ -41,8 +41,9 @@ export async function waitForForeignSuccessors(
 }
 
 /**
- * Whether the set's parent, or a parent above it, has a wave that has not started. That wave may contain the Release
- * that will take over the objects, and it cannot start before the set's step has finished.
+ * Whether the Release that applies this ReleaseSet, or an ancestor of that Release, has a wave that has not started.
+ * Such a wave may create the Release that takes over the objects of a Release that the set is removing. The wave cannot
+ * start until the set has finished its current rollout step.
  */
 async function hasWaitingWave(peers: RecordedPeers, set: ReleaseSet | undefined): Promise<boolean> {
   const ancestors = new Set([set && getOwner(set)?.release]);

@@ -42,7 +42,10 @@ export interface Wait {
 /** The writes that remove items in one reconcile. */
 export interface ItemRemovalPlan {
   mark: Release[];
-  /** The Releases that get the annotation `DELETION_POSTPONED` instead of being deleted. */
+  /**
+   * The Releases that are not deleted yet, but get the annotation `DELETION_POSTPONED`, for example because they are
+   * paused.
+   */
   postpone: Release[];
   /** The deletions, by cluster. */
   delete: {
@@ -99,8 +102,8 @@ export class RemovedItems {
       // The step does not wait for a deletion that needs a user, or that waits for a possible new name of the Release.
       // That new Release may belong to a later revision, which the step starts only after it has finished this one.
       if (this.#checkReleases(state)?.needsUser || releases.some((r) => removal.undecided?.has(r))) return state;
-      // The step does not wait for a postponed deletion either. The cause of the delay, such as a later wave of the
-      // parent, may itself be waiting for this step.
+      // The step also does not wait for Releases whose deletion is postponed, because that could deadlock. For example,
+      // the deletion may be waiting for a later wave of the parent Release, which in turn waits for this step.
       if (releases.every((r) => isDeletionPostponed(r) && !r.metadata.deletionTimestamp)) return state;
       return { ...state, health: state.health === "Failed" ? "Failed" : "Progressing", rolledOutAt: undefined };
     });

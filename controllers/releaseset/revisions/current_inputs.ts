@@ -56,7 +56,9 @@ export class InputReader {
   readonly sourceCache: SourceCache;
   readonly #cache = new ResolutionCache();
   readonly #overrides = new ReferencedObjects();
-  /** The generation and the sync request for which the ConfigMaps of the overrides were last read. */
+  /**
+   * The set's generation and sync request at the time when the ConfigMaps that `spec.overrides` names were last read.
+   */
   #basis: string | undefined;
 
   constructor(set: ReleaseSet, uses: SnapshotUses) {

@@ -14,8 +14,9 @@ import type { Fleet } from "../fleet.ts";
 const MAX_OTHERS = 3;
 
 /**
- * Returns the steps with `deployed`, which counts their clusters by the revision that they run. If all clusters of a
- * step run the step's revision, `deployed` stays unset, and `madeBy` is set in the step's latest history entry instead.
+ * Returns the steps with the field `deployed`, which counts how many of a step's clusters run each revision. If all of
+ * them run the step's current revision, `deployed` stays unset. The step's latest history entry then gets `madeBy`, as
+ * described at {@link findMakingCommit}.
  */
 export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet, plan: Plan): StepStatus[] {
   const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
@@ -49,8 +50,11 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
 }
 
 /**
- * Returns the commit of the most recent rollout among these Releases, for `madeBy`. Returns undefined if the version of
- * any of them is the revision's own commit, or if the revision does not have exactly one Git source.
+ * Returns `madeBy`: the commit that a step's Releases actually run, if the commit of revision `id` did not change them.
+ * For example, if commit B changes only staging, production reaches B's revision while it still runs commit A. The
+ * commit is taken from the most recent rollout among `members`.
+ *
+ * Returns undefined if any of them runs the revision's commit, or if the revision does not have exactly one Git source.
  */
 function findMakingCommit(
   { progress }: Plan,
@@ -77,10 +81,13 @@ function isDeployed({ live }: ObservedMember): boolean {
   return live !== undefined && (live.spec.observeOnly === true || activeRender(live.status) !== undefined);
 }
 
-/** Returns the digest of the spec, as the set generated it, from which the Release's latest rollout was rendered. */
+/**
+ * Returns the digest of the Release spec that the latest rollout used, in the form in which the ReleaseSet generated
+ * it.
+ */
 function readDeployedContent({ live }: ObservedMember): string | undefined {
-  // The annotation is the fallback. Renders that earlier versions of Convoy stored can lack `setContent`, and an
-  // observing Release rolls out nothing.
+  // Fall back to the annotation, which has the digest of the spec that the set last wrote. Earlier versions of Convoy
+  // did not record the digest in `setContent`, and a Release with `spec.observeOnly` has no rollouts.
   const rendered = live!.spec.observeOnly ? undefined : activeRender(live!.status)?.setContent;
   return rendered ?? live!.metadata.annotations?.[SET_REVISION];
 }

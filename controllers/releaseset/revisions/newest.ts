@@ -107,8 +107,9 @@ export function addRevision(
   const shown = listShownSources(before);
   if (shown.length > 0) {
     noteSources(added, before?.sources ?? []);
-    // A retained revision is the newest again, for example after a revert. Git snapshots are named after their files,
-    // so the revision reuses its old snapshots. `original` records the old commits that those snapshots have.
+    // A revision that is still stored can become the newest again, for example after a revert. It then reuses its Git
+    // snapshots (GitRepository copies that are fixed at one commit), so its Releases report the commits from before the
+    // revert. Record those commits in `original`.
     if (before?.renderRef) added.original = before.original ?? { createdAt: before.createdAt, sources: shown };
     for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= shown;
   }
@@ -120,7 +121,8 @@ function isSameImage(a: Sources[number], b: Sources[number]): boolean {
 }
 
 /**
- * Truncates the sources to at most `MAX_IMAGES` images and `MAX_SOURCES` others.
+ * Truncates a revision's list of sources to `MAX_IMAGES` entries for container images, and `MAX_SOURCES` other entries,
+ * such as Git repositories and charts.
  * @param isPreferred selects the images to keep first if there are too many
  */
 function limitSources(sources: Sources, isPreferred: (image: Sources[number]) => boolean): Sources {

@@ -13,7 +13,7 @@ import { memberKey } from "../../../shared/releaseset/names.ts";
 import type { Progress } from "../../../shared/releaseset/steps/mod.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 
-/** Gives a sequence number to each revision that lacks one, because an earlier version of Convoy recorded it. */
+/** Gives a sequence number to each revision that lacks one. Earlier versions of Convoy did not number revisions. */
 export function numberRevisions(progress: Progress): void {
   let last = 0;
   for (const revision of progress.revisions.toReversed()) last = revision.sequence ??= last + 1;
@@ -51,8 +51,8 @@ function digestContent(content: DesiredRelease["content"], pins: SourcePins): st
 }
 
 /**
- * Copies the progress of a rollout that an earlier version of Convoy started to the newest revision. Returns for each
- * step whether it had finished.
+ * Converts the status of a rollout that an earlier version of Convoy started, and stores it in `progress` as the
+ * progress of the newest revision. Returns for each step whether it had finished.
  */
 export function convertLegacyRollout(set: ReleaseSet, progress: Progress, now: number): boolean[] {
   const { startedAt, finishedAt, steps = [] } = set.status!;

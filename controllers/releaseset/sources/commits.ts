@@ -1,10 +1,13 @@
 /**
- * Resolves Git sources to commits. A set creates a snapshot for each commit that changes the files that its Releases
- * read, and also when a remote Kustomize base has moved. A snapshot is a copy of the followed GitRepository that is
- * fixed at one commit. It is in the original's namespace, and uses the original's stored files and Secrets.
+ * Fixes the Git sources of a ReleaseSet's Releases at specific commits, so that staging and production can run
+ * different commits of one branch. To do so, the set creates *snapshots*. A snapshot is a copy of the GitRepository
+ * that the set's template names, fixed at one commit. It is in the original's namespace, and uses the original's stored
+ * files and Secrets. A set needs a new snapshot when a commit changes files that its Releases read, or when the content
+ * of a remote Kustomize base changes.
  *
  * The sets in the original's namespace share one snapshot for each commit. A set has its own snapshots for pull
- * requests, and for sources with dependencies, because the dependencies are part of a snapshot.
+ * requests. It also has its own for sources with subcharts or remote bases to download, because those downloads are
+ * part of a snapshot.
  *
  * @module
  */
@@ -59,8 +62,8 @@ const BASELINE = "convoy.kumodo.io/baseline-commit";
 const MAX_READS_LENGTH = 4_096;
 
 /**
- * The cached versions of followed GitRepositories for which a set has already created the shared snapshot. This bridges
- * the time until the informer cache shows that snapshot.
+ * The original GitRepositories, as informer cache objects, for whose current commit a set has already created the
+ * shared snapshot. This tells other sets that the snapshot exists before the informer cache shows it.
  */
 const sharedVersions = new WeakSet<GitRepository>();
 
@@ -223,8 +226,8 @@ export async function resolveCommits(
     };
     // If each cluster has its own directory, there can be as many snapshots as clusters, so the last match is tried first.
     const last = sourceCache.snapshots.get(key);
-    // Try the pinned snapshot before the other candidates. They can include an older shared snapshot that the set
-    // started to use after it pinned this one.
+    // If several snapshots have the required files, prefer the one that the set's newest revision already uses.
+    // Otherwise an older shared snapshot, which the set only started to use later, could replace it.
     const pinned = uses.newest?.get(key);
     const name = last?.digest === digest ? last.name : pinned && "value" in pinned && pinned.value;
     const known = name && snapshotsByKey.get(`${source.metadata.namespace}/${name}`);

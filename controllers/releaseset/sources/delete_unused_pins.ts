@@ -18,10 +18,10 @@ import { deleteIfUnchanged } from "../members.ts";
 import type { PinDeps } from "./types.ts";
 
 /**
- * Deletes the set's Git snapshots and stored references that neither a retained pin nor a Release refers to. A snapshot
- * that sets share is not deleted here, but only marked as no longer used by this set.
- * @param retained the pins of every retained revision, and the current ones
- * @param archived the stored references of the archived revisions
+ * Deletes the ReleaseSet's Git snapshots and its stored copies of ConfigMap and Secret data, unless a revision or a
+ * Release still uses them. A snapshot that sets share is not deleted here, but only marked as unused by this set.
+ * @param retained the snapshots and stored copies that the current inputs and each revision in the status use
+ * @param archived the names of the stored copies that older, archived revisions use
  */
 export async function deleteUnusedPins(
   deps: PinDeps,
@@ -53,8 +53,8 @@ function listReferences(releases: Iterable<Release>): Set<string> {
 }
 
 /**
- * Deletes the Git snapshots that a deleted set has left, and that no Release references.
- * Reads from the API server, because a cache may lag after a restore.
+ * Deletes the Git snapshots that a deleted ReleaseSet has left behind, unless a Release references them. It lists the
+ * sets and Releases from the API server, because after a restore from a backup the caches may not have them yet.
  */
 export async function deleteAbandonedSnapshots(
   client: KubeClient,

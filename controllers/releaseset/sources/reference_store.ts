@@ -39,7 +39,10 @@ export class ReferenceStore {
     return [...this.#stored.keys()];
   }
 
-  /** Returns the time in ms until {@link open} lists the stored Renders again, or Infinity if none is stored. */
+  /**
+   * Returns the time in ms until {@link open} next lists the Renders that hold the set's ConfigMap and Secret data, or
+   * Infinity if there are none.
+   */
   getRelistDelay(clock: Clock): number {
     return this.#stored.size > 0 ? this.#listedAt + RELIST_MS - clock.monotonic() : Infinity;
   }

@@ -1,6 +1,7 @@
 /**
- * Tracks which sets use the shared Git snapshots of their namespace, and deletes the unused ones. A set's stored
- * revisions name the snapshots that it needs, so nothing is deleted until every set of the namespace has loaded them.
+ * Tracks which ReleaseSets use each shared Git snapshot (a copy of a GitRepository that is fixed at one commit), and
+ * deletes the unused snapshots. Nothing is deleted in a namespace until all of its sets have loaded their stored
+ * revisions, because those revisions name the snapshots that a set still needs.
  * @module
  */
 import {
@@ -36,7 +37,10 @@ export function getRemaining(repositories: Informer<GitRepository>, key: string)
   return repository && !deleted.has(repository) ? repository : undefined;
 }
 
-/** Returns the shared snapshots that `values` names. It ignores other values of pins, such as chart versions. */
+/**
+ * Returns the shared snapshots whose names are in `values`. Other strings in `values`, such as chart versions, are
+ * ignored.
+ */
 export function findSharedSnapshots(
   repositories: Informer<GitRepository>,
   { metadata }: ReleaseSet,
@@ -49,30 +53,34 @@ export function findSharedSnapshots(
 /** Tracks which shared snapshots one set uses. */
 export class SnapshotUses {
   /**
-   * The names of the shared snapshots that the set uses, mixed with the values of its other pins. Add a name before
-   * anything else relies on that snapshot, because an unused snapshot can be deleted.
+   * The names of the shared snapshots that the set uses. It also has the values at which the set has fixed its other
+   * sources, such as chart versions. Add a snapshot's name before using the snapshot, or it may be deleted as unused.
    */
   readonly names: Set<string> = new Set();
-  /** The pins of the newest stored revision. */
+  /** The snapshot or version at which the set's newest stored revision fixes each source. */
   newest: SourcePins | undefined;
   /**
-   * The names of the Renders that store the set's revisions, as of the last {@link cover}. `names` includes the
-   * snapshots of these revisions. It is undefined while the set loads its revisions.
+   * The names of the Render objects that stored the set's revisions when {@link cover} was last called. The snapshots
+   * of these revisions are known to be in `names`. This field is undefined while the set loads its revisions.
    */
   #renders: (string | undefined)[] | undefined;
 
   constructor(private readonly deps: Deps, private readonly onRelease: (key: string) => void) {}
 
-  /** Blocks the deletion of shared snapshots in the set's namespace until {@link cover} is called. */
+  /**
+   * Records that the set is loading its revisions, so the snapshots that it needs are not known yet. No shared snapshot
+   * in its namespace is deleted until {@link cover} is called.
+   */
   startLoading(set: ReleaseSet): void {
     this.#renders = undefined;
-    // A set that was recreated, or that has lost the Render of a revision, keeps the snapshots that its Releases read.
+    // Start with the snapshots that the set's Releases read. No stored revision names them if the set was recreated, or
+    // if a revision's stored data was lost.
     if (this.names.size === 0) this.#listRead(set).forEach((name) => this.names.add(name));
   }
 
   /**
-   * Adds the values of these pins to `names`, and records that `names` now includes the snapshots of every revision in
-   * the set's status.
+   * Adds the snapshot names and versions in `pins` to `names`, and records that `names` now includes the snapshots of
+   * every revision in the set's status.
    */
   cover({ status }: ReleaseSet, pins: readonly SourcePins[] = []): void {
     for (const value of pins.flatMap(listPinnedValues)) this.names.add(value);
@@ -131,8 +139,8 @@ export class SharedSnapshots {
   }
 
   /**
-   * Deletes the shared snapshots that no set or Release uses. Returns false if a deletion has to wait until a set has
-   * loaded its revisions.
+   * Deletes the shared snapshots that no set or Release uses. Returns false if it has skipped a namespace, because a
+   * set there has not yet loaded the stored revisions that say which snapshots it needs.
    */
   async deleteUnused(signal: AbortSignal): Promise<boolean> {
     let isDone = true;
@@ -152,8 +160,9 @@ export class SharedSnapshots {
         (this.#bySet.get(keyOf(set))?.covers(set) ?? !set.status?.revisions)
       );
     if (!areLoaded(listInNamespace(sets, namespace))) return false;
-    // The cache may lag after a restore or a failover, so the Releases are listed from the API server. That is skipped
-    // if a set has just stopped using each candidate, which shows that the cache is current.
+    // Before deleting a snapshot, check on the API server that no Release uses it, because the cache may lag after a
+    // restore or a failover. Skip that request if this process has itself seen a set stop using each of these
+    // snapshots, which shows that the cache is current.
     const candidates = new Set(list());
     const isAbandoned = candidates.values().some((snapshot) => !this.#released.has(keyOf(snapshot)));
     const releases = isAbandoned ? (await client.list<Release>(RELEASES, { namespace, signal })).items : [];

@@ -14,7 +14,8 @@ export function requestedAt({ metadata }: KubeObject): string {
  */
 export function watchFetchRequests<T extends KubeObject>(sources: Informer<T>, enqueue: Enqueue): () => void {
   return sources.addHandler({
-    // A restored ReleaseSet may have requested a fetch for its rollback before this controller started.
+    // Also give priority to a fetch that was requested before this controller started, if it is for the rollback of a
+    // ReleaseSet that was restored from a backup.
     onAdd(source) {
       if (requestedAt(source) === ROLLBACK_FETCH) enqueue.add(keyOf(source), true);
     },

@@ -19,8 +19,9 @@ export async function restoreArtifact(
   if (await artifacts.has(digest)) return;
   const fetched = await fetchRevision();
   if (fetched.digest === digest) return;
-  // Older versions of Convoy stored the same commit under another digest, so try their formats too. Version 0.5.0
-  // listed skipped submodules without their commits, and 0.4.0 did not list them.
+  // The digests can differ because an older version of Convoy stored this commit in another format, so try those
+  // formats too. In 0.5.0, the artifact's list of skipped submodules lacked their commits. In 0.4.0, there was no such
+  // list.
   const files = await artifacts.files({ digest: fetched.digest, revision, lastUpdateTime: "" }, "");
   const skipped = await readSkippedSubmodules(files.find(({ path }) => path === SKIPPED_SUBMODULES));
   const withoutCommits = encodeSkippedSubmodules(new Map(skipped.keys().map((path) => [path, ""])));

@@ -11,7 +11,7 @@ export interface DependencyItem {
   failures: number;
   /** ID of the origin of the last fetch. Undefined until this process has checked the dependency. */
   originId: string | undefined;
-  /** Whether a fetch request has arrived since the last fetch started. */
+  /** Whether the source has received a fetch request that has not been processed for this dependency yet. */
   isRequested: boolean;
   /** Whether a fetch request asks for the reference to be resolved again. */
   isStale: boolean;

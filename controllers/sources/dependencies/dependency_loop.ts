@@ -35,9 +35,9 @@ import { runRoleController } from "../../common/mod.ts";
 const BY_NAMESPACE = "source-by-namespace";
 const BY_ORIGINAL = "source-by-original";
 /**
- * How long to wait before looking for the dependencies of a shared snapshot. The delay batches the many Releases that
- * move to the snapshot at once. No Release has to wait for this, because a ReleaseSet uses a shared snapshot only for
- * Releases without dependencies.
+ * How long to wait before looking for the dependencies of a shared snapshot, which is a GitRepository that several
+ * ReleaseSets use to stay at one commit. Many Releases switch to a new snapshot at once, and the delay handles them in
+ * one batch. It slows no rollout, because a set uses a shared snapshot only for Releases without dependencies.
  */
 const SHARED_SNAPSHOT_DELAY_MS = 5_000;
 

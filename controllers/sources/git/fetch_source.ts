@@ -41,7 +41,10 @@ export interface FetchContext extends Pick<RemoteOptions, "authorize"> {
   /** Whether a new commit is likely, as after a webhook. A branch is then fetched without listing the refs first. */
   expectsChange?: boolean;
   memory?: PollMemory;
-  /** An artifact that was fetched with the same spec. Fetching a planned change reuses its unchanged files. */
+  /**
+   * An artifact that was fetched with the same spec. When a plan fetches a change, such as a pull request, it takes the
+   * unchanged files from this artifact instead of downloading them.
+   */
   deployed?: FetchedArtifact | undefined;
 }
 

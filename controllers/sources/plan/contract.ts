@@ -56,10 +56,13 @@ export interface OpenChange extends ChangeCommits {
   /** The sources with a remote base that follows the merged branch, as `Kind namespace/name`. */
   dependents: ReadonlySet<string>;
   /**
-   * Fetches what a render of the Release needs: its artifact, values repository, chart dependencies and remote bases. The
-   * Release need not exist. Equal fetches are shared, and calls may be concurrent.
-   * @param edited applies only to the merged side
-   * @param isConverted whether a following root renders the Release. Its dependencies may be on new public HTTPS servers
+   * Fetches what is needed to render the Release: its source's artifact, its repository of Helm values files, its chart
+   * dependencies and its remote Kustomize bases. The Release need not exist. Calls may be concurrent, and identical
+   * fetches run only once.
+   * @param edited the source objects that the planned change adds, edits or removes. Ignored for the side before the
+   * merge
+   * @param isConverted whether Convoy generates the Release from an Argo CD or Flux repository that it follows. If so,
+   * dependencies may also be fetched from public HTTPS servers that no source uses yet
    * @throws the abort reason, or an error of the API server
    */
   resolve(
@@ -71,9 +74,10 @@ export interface OpenChange extends ChangeCommits {
   /** Like {@link resolve}, for one GitRepository by `namespace/name`. The caller must check the Grant. */
   getRepository(key: string, side: PlanSide, edited?: EditedSources): Promise<GitRepository | NotFetched | undefined>;
   /**
-   * Whether {@link resolve} would download the same files before and after the merge, given that the Release's spec and
-   * its own files do not change. If so, the plan skips the Release. The check itself downloads nothing. Only local
-   * plans implement it, because they have no stored artifacts.
+   * Whether {@link resolve} would download the same files, such as chart dependencies, before and after the merge. It
+   * assumes that the change touches neither the Release's spec nor the files that the Release reads from the
+   * repository. If the result is true, the plan skips the Release. The check itself downloads nothing. Only
+   * `convoy plan --local` implements it, because it has no stored artifacts and would have to download everything.
    */
   keepsDownloads?(release: Release, edited?: EditedSources): Promise<boolean>;
   /** Allows the artifacts to be pruned. */

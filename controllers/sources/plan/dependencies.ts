@@ -28,8 +28,8 @@ interface SourceUse {
   source: SourceObject;
   edited: EditedSources | undefined;
   /**
-   * Whether a following root renders the Release. If so, the plan may fetch a dependency from an address that no source
-   * uses yet, but only from a public HTTPS server and without credentials.
+   * Whether Convoy generates the Release from an Argo CD or Flux repository that it follows. If so, the plan may fetch
+   * a dependency from an address that no source uses yet, but only from a public HTTPS server and without credentials.
    */
   isConverted: boolean;
 }
@@ -102,8 +102,9 @@ async function fetchDependency(
   const mayUse = ({ kind, metadata }: SourceObject): boolean =>
     !catalog.checkGrant(release.metadata.namespace ?? "", kind, metadata);
   const address = getAddress(dependency);
-  // An address is not new if it is in a source's `status.dependencies`. The source controller already contacts it, even
-  // if no fetch has succeeded.
+  // A plan is restricted in contacting addresses that Convoy does not use yet. An address in a source's
+  // `status.dependencies` counts as used even if no fetch has succeeded, because the source controller already contacts
+  // it.
   const entries = existing.filter(mayUse).flatMap(({ status }) => status?.dependencies ?? [])
     .filter((entry) => getAddress(entry) === address);
   const isNew = entries.length === 0;
@@ -144,8 +145,9 @@ function getAddress({ type, repository, reference }: MissingDependency): string 
 }
 
 /**
- * Returns the failure for a remote Kustomize resource that follows the branch that the change is merged into. A plan
- * cannot predict its files, because webhooks decide whether and when it is fetched again after the merge.
+ * Returns the failure for a remote Kustomize resource whose URL refers to the pull request's own target branch. A plan
+ * cannot predict the resource's files, because it depends on webhooks whether and when they are fetched again after the
+ * merge.
  */
 export function mergedRemoteFailure(dependency: MissingDependency): SourceFailure {
   const problem = `The ${describeDependency(dependency)} follows the branch that the change is merged into`;

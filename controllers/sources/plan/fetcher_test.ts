@@ -14,7 +14,7 @@ function createRepository(status: string, observedGeneration: number): GitReposi
   } as GitRepository;
 }
 
-/** Returns the artifact from which the fetch of a change starts. */
+/** Runs `fetchChange`, and returns the stored artifact whose unchanged files it would reuse, if any. */
 async function findStart(repository: GitRepository, existing?: GitRepository): Promise<FetchContext["deployed"]> {
   let deployed: FetchContext["deployed"];
   const deps = {

@@ -1,6 +1,6 @@
 /**
- * Fetches a Release's sources for a plan that runs in the hub, either before or after the merge. It uses only the
- * addresses and credentials that those sources already use.
+ * Fetches a Release's sources, as they are before or after the merge, for a plan that runs on the Convoy server rather
+ * than with `--local`. It uses only the addresses and credentials that those sources already use.
  * @module
  */
 import {

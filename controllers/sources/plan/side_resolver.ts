@@ -106,7 +106,7 @@ export abstract class SideResolver {
 
   /**
    * Resolves the Release's source and the dependencies of its files. Returns undefined if the source does not exist.
-   * @param isRendered false for a repository that only supplies values files, and so has no dependencies
+   * @param isRendered false if the source only supplies Helm values files. Its dependencies are then not resolved
    */
   async #resolveUse(release: Release, isRendered: boolean): Promise<ResolvedSource | NotFetched | undefined> {
     const ref = getSourceRef(release);

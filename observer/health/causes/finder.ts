@@ -45,7 +45,7 @@ export function isFailingJob(object: LiveObject): boolean {
 
 interface FoundCause {
   cause: string | undefined;
-  /** Whether the cause is a probe that still has time to pass. */
+  /** Whether `cause` is only a failing container probe that still has time to pass. */
   isStarting?: boolean;
 }
 
@@ -121,8 +121,8 @@ export class CauseFinder {
       .some((container) => container.livenessProbe || container.startupProbe);
     if (cause && !mayBeKilled) return { cause };
     const reported = describePod(pod, await this.#listEvents(pod), now);
-    // Most containers fail their first probes, which only Events show. Such a Pod counts as starting. Once a probe has
-    // run out of time, the Pod's status shows a cause too.
+    // A running Pod counts as starting if its Events show a problem and its status shows none. Most containers fail
+    // their first probes, and only Events record that. A probe that has run out of time also shows in the status.
     return { cause: reported, isStarting: !cause && reported !== undefined && hasRunningContainer(pod) };
   }
 

@@ -35,7 +35,7 @@ export class CausePoller {
   /** The immediate search that the workload's failure started. It is undefined once that search has finished. */
   urgentSearch: Promise<void> | undefined;
   cause: string | undefined;
-  /** Whether the cause is a probe that still has time to pass. */
+  /** Whether `cause` is only a failing container probe that still has time to pass. */
   isStarting: boolean;
   readonly #deps: PollerDeps;
   readonly #abort = new AbortController();
@@ -45,7 +45,10 @@ export class CausePoller {
   #intervalMs = MIN_INTERVAL_MS;
   #hasFailed = false;
 
-  /** @param recorded The cause from the inventory. It is reported until a poll replaces it. */
+  /**
+   * @param recorded Why the workload is unhealthy, as last stored in the ReleaseInventory. It is reported until a poll
+   * replaces it.
+   */
   constructor(deps: PollerDeps, workload: LiveObject, recorded: Pick<InventoryEntry, "cause" | "isStarting"> = {}) {
     this.cause = recorded.cause;
     this.isStarting = recorded.isStarting ?? false;

@@ -17,7 +17,7 @@ export interface NodeLoss {
 }
 
 export interface LossContext {
-  /** Whether the workload's template has been rolled out before. */
+  /** Whether the workload's current Pod template has already been rolled out, so that its Pods need no update. */
   isRolledOut: boolean;
   /** The start of the last rollout, in ms on the cluster's clock. */
   startedAt: number;
@@ -55,8 +55,8 @@ export function judgeNodeLoss(
 }
 
 /**
- * Whether the ready Pods have the workload's new template. The status alone cannot tell, because its count of updated
- * Pods may include those on lost nodes.
+ * Whether the ready Pods have the workload's new Pod template. The workload's status alone cannot tell, because its
+ * count of updated Pods may include those on lost nodes.
  */
 function areUpdated(
   workload: LiveObject,
@@ -77,7 +77,7 @@ function areUpdated(
     ready.every(({ createdAt }) => createdAt >= startedAt);
 }
 
-/** Polls the Pods of one unhealthy workload to detect lost nodes. All its times are monotonic. */
+/** Polls the Pods of one unhealthy workload to detect lost nodes. `now` and `unhealthySince` are monotonic ms. */
 export class NodeLossWatch {
   loss: NodeLoss | undefined;
   #lastRead: { at: number; pods: number; metadata: LiveObject["metadata"] } | undefined;
@@ -115,7 +115,8 @@ export class NodeLossWatch {
     if (!last) return this.unhealthySince + intervalMs - now;
     const hasChanged = last.metadata.resourceVersion !== metadata.resourceVersion;
     const pauseMs = last.pods * MS_PER_POD;
-    // Outside a rollout, no polling is needed, because the loss of a node changes the workload's status.
+    // While no lost node is known, the Pods are read again only during a rollout or after the workload has changed.
+    // Outside a rollout that is enough, because the loss of a node changes the workload's status.
     if (!this.loss) return rollout || hasChanged ? last.at + Math.max(pauseMs, intervalMs) - now : Infinity;
     if (last.metadata.generation !== metadata.generation) return 0;
     return last.at + Math.max(pauseMs, hasChanged ? 0 : rollout ? AWAIT_POLL_MS : POLL_MS) - now;

@@ -1,4 +1,8 @@
-/** Finds the Pods whose node has stopped reporting, and those that wait for such a Pod. @module */
+/**
+ * Finds the Pods whose node has stopped reporting, and the pending Pods that may be blocked by that node, for example
+ * because their volume is still attached to it.
+ * @module
+ */
 import { LRUCache } from "lru-cache";
 import { builtinResource } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
@@ -9,7 +13,7 @@ import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.
 import type { PodSample } from "../../live/mod.ts";
 
 const NODES = builtinResource("", "nodes", "Node", false);
-/** The node of a Pod is read once the Pod has been down for this long. */
+/** Convoy fetches a Pod's Node once the Pod has been unready, or past its deletion deadline, for this long. */
 const SUSPECT_MS = 15_000;
 /** A kubelet that is running reports a new or deleted Pod within this time. */
 const SILENT_MS = 60_000;
@@ -24,8 +28,8 @@ const MAX_NODES = 20;
 const lookups = new WeakMap<Target, LRUCache<string, { at: number; isLost: Promise<boolean | undefined> }>>();
 
 /**
- * Returns the samples, with the state `Disrupted` for each Pod on a lost node. If there is such a Pod, the Pods that
- * may be waiting for that node become `Disrupted` too.
+ * Returns a copy of `pods` in which each Pod on a lost node has the state `Disrupted`. If there is such a Pod, the Pods
+ * that may be waiting for that node (see `mayAwaitNode`) become `Disrupted` too.
  * @param now the time on the cluster's clock
  */
 export async function markLostPods(target: Target, pods: readonly PodSample[], now: number): Promise<PodSample[]> {

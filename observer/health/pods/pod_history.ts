@@ -39,9 +39,12 @@ export interface Reading {
   wasHealthy: boolean;
   /** How long a Pod may take to become ready. */
   timeoutMs: number;
-  /** How long the Pods must stay up. @default POD_SETTLE_MS */
+  /**
+   * How long newly started Pods must stay up before they count as stable.
+   * @default POD_SETTLE_MS
+   */
   settleMs?: number | undefined;
-  /** When the rest of the Release finished starting. It is Infinity while something starts. */
+  /** When the Release's other objects finished starting. It is Infinity while one of them is still starting. */
   restReadyAt: number;
   /** An exit before this time is history. */
   ignoredUntil: number;

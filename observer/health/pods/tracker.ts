@@ -15,7 +15,7 @@ export const POLL_MS = 30_000;
 export const LAST_READ_MS = 1_000;
 /** Each Pod delays the next read by this much, so that a large workload is not listed for every change of its status. */
 export const MS_PER_POD = 10;
-/** The tolerance for comparing stored times, which are rounded to whole seconds. */
+/** The tolerance for comparing a Pod's creation time with a rollout's start. Both are stored in whole seconds. */
 const ROUNDING_MS = 2_000;
 /** An exit that nobody was watching for is history after this time, if the Pods are ready. */
 const OLD_EXIT_MS = 120_000;
@@ -38,7 +38,7 @@ export interface WorkloadState {
   isOnTrial?: boolean;
   /** The Render that is being rolled out, if any. */
   rollout: string | undefined;
-  /** Whether a Restart or Resume action is running. */
+  /** Whether the Release is carrying out `convoy restart` or `convoy resume`. */
   isRestarting?: boolean;
   isNewRender: boolean;
   /** Whether a ReleaseSet relies on the Pods after they have settled. */
@@ -137,8 +137,8 @@ export class PodTracker {
   }
 
   /**
-   * Starts a settling period after a Restart or Resume action. The Pods that such an action has started must stay up
-   * too, although they belong to no rollout.
+   * Enters the phase `Settling`, in which Pods must stay up for a while, once the Pods started by `convoy restart` or
+   * `convoy resume` are ready. They get the same check as the Pods of a rollout, although they belong to none.
    */
   #followAction(before: PodFacts, { wanted, isRestarting, isHealthy }: WorkloadState): void {
     const startsPods = isRestarting && (wanted.instance !== before.instance || before.replicas === 0);
@@ -212,8 +212,8 @@ export class PodTracker {
   }
 
   /**
-   * Whether all Pods are older than the rollout and have long been ready. That happens when Convoy adopts a workload,
-   * or reverts a version that never became ready.
+   * Whether all Pods were created before the rollout and have been ready for at least `POD_SETTLE_MS`. That happens
+   * when Convoy takes over a running workload, or when a rollout reverts a version that never became ready.
    */
   #hasStartedNoPod(running: readonly PodSample[], workload: WorkloadState): boolean {
     const { isHealthy, isSetMember, targetTime, rolloutStartedAt = -Infinity } = workload;

@@ -1,4 +1,8 @@
-/** Compares the CPU time of two idle hubs: one with ReleaseSets, and one with as many standalone Releases. @module */
+/**
+ * Compares the CPU time of two idle instances of Convoy. In one, ReleaseSets create the Releases. The other has the
+ * same number of standalone Releases.
+ * @module
+ */
 import { setTimeout as wait } from "node:timers/promises";
 import { readUsage } from "../convoy_process.ts";
 import { startProfile } from "../cpu_profile.ts";

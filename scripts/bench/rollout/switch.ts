@@ -1,6 +1,6 @@
 /**
- * Measures how the CPU time of `convoy switch` scales, by switching a following root with N applications and one with a
- * tenth as many.
+ * Measures how the CPU time of `convoy switch` scales. It moves N Argo CD Applications to Convoy, and compares that
+ * with moving a tenth as many.
  * @module
  */
 import { convoyCommand } from "../../../cli/common/self.ts";
@@ -43,8 +43,8 @@ export async function benchSwitch({ releases }: { releases: number }): Promise<R
 }
 
 /**
- * Measures `convoy switch` for a following root with `count` applications.
- * @param program the command line of another build of Convoy, which then runs both the hub and the switch
+ * Measures `convoy switch` for an Argo CD repository with `count` Applications.
+ * @param program the command line of another build of Convoy, which then runs both the server and `convoy switch`
  */
 export async function measureSwitch(
   count: number,
@@ -92,7 +92,10 @@ export async function measureSwitch(
   return { server, command, seconds, writes };
 }
 
-/** Creates what Argo CD would have deployed, and returns the files. Each application has two ConfigMaps. */
+/**
+ * Creates `count` Applications on the cluster, each with two ConfigMaps, as if Argo CD had deployed them. Returns the
+ * matching files for the Git repository, by path.
+ */
 async function deploy(target: KubeClient, count: number): Promise<Record<string, string>> {
   await installKind(target, APPLICATIONS);
   await create(target, NAMESPACES, { name: "argocd" });

@@ -12,7 +12,8 @@ const LINES = 20_000;
 const ROUNDS = 5;
 
 /**
- * Builds a report with `count` objects. Every line of its diff is a change, so the UI must compare the words of each.
+ * Builds a plan report with `count` objects. Every line of its diff is changed, so the UI must compute word-level
+ * highlights for every line.
  */
 function buildReport(count: number): Partial<PlanReport> {
   const length = LINES / count / 2;

@@ -38,7 +38,7 @@ async function measure(page: Page, actions: readonly string[]): Promise<number> 
   return Math.max(...times.map((all) => all.toSorted((a, b) => a - b)[Math.floor(ROUNDS / 2)]!));
 }
 
-/** Measures filtering, sorting and searching. `page` must show the whole Fleet as a grid. */
+/** Measures filtering, sorting and searching. `page` must be on the Fleet page, in the grid view and unfiltered. */
 export async function measureFinding(page: Page): Promise<Row[]> {
   const rows = [createRow("Fleet: filtering the grid, slowest", await measure(page, FILTERS), "ms", GOAL_MS)];
   await page.getByRole("button", { name: "List" }).click();

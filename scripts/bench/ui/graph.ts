@@ -10,7 +10,7 @@ const GRAPH = '[role="tree"]';
 /** Selects a Pod's card. All Pods arrive in one response, so it is enough to wait for one. */
 const POD = `${GRAPH} [data-card^="Pod/"]`;
 
-/** Measures from the start of a page load until the Pods are drawn, with nothing folded. */
+/** Measures the time from the start of a page load until the Pods are drawn, with all groups of the graph expanded. */
 export async function measureGraph(page: Page, system: System): Promise<Row[]> {
   // Leave the page of the previous measurement, which closes its log stream.
   await page.goto(new URL("/ui/clusters", page.url()).href);

@@ -19,7 +19,10 @@ export interface LiveSystem {
   objects: number;
 }
 
-/** Returns Namespaces named PREFIX-N with a Deployment each. With their Pods, they make at least `objects` objects. */
+/**
+ * Returns manifests for Namespaces named PREFIX-N with a Deployment each, and the number of live objects that result.
+ * That number includes ReplicaSets and Pods, and is at least `objects`.
+ */
 export function buildTeams(prefix: string, objects: number): { manifests: string; objects: number } {
   const teams = Array.from({ length: Math.ceil(objects / (REPLICAS + 3)) }, (_, i) => `${prefix}-${i}`);
   const manifests = teams.flatMap((
@@ -28,7 +31,10 @@ export function buildTeams(prefix: string, objects: number): { manifests: string
   return { manifests: manifests.join("---\n"), objects: teams.length * (REPLICAS + 3) };
 }
 
-/** Rolls out the Releases `large` and `noisy`, and commits the folder `graph`. The caller disposes of the system. */
+/**
+ * Starts Convoy and a simulated cluster, and rolls out the Releases `large` and `noisy`. The test repository also gets
+ * the folder `graph`, which `measureGraph` deploys later. The caller must dispose of the returned system.
+ */
 export async function startLiveSystem(dir: string, objects: number): Promise<LiveSystem> {
   const convoy = await startConvoy(dir);
   let sim: SimClusters | undefined;

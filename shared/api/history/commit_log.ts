@@ -1,6 +1,11 @@
 /**
- * Reads and writes `status.commitLog`, in which a Release or a ReleaseSet lists what came of the commits that it has read.
- * A row is `RESULTS FIRST[..LAST] [ID [RENDER]] [REFERENCE@TIME...]`, such as `S 4f2a9c1b0e..8d03b7e5aa s6k3a0 5c0e77d1`.
+ * Reads and writes `status.commitLog`, in which a Release or a ReleaseSet records the result of each commit that it has
+ * read. Each row is one attempt to deploy commits, in the form `RESULTS FIRST[..LAST] [ID [RENDER]]
+ * [REFERENCE@TIME...]`. The parts are the fields of {@link Attempt}.
+ *
+ * For example, `S 4f2a9c1b0e..8d03b7e5aa s6k3a0 5c0e77d1` says that the rollout `s6k3a0` of commit `4f2a9c1b0e`
+ * succeeded, and that later commits up to `8d03b7e5aa` needed no new rollout. `5c0e77d1` abbreviates the name of the
+ * deployed Render, which is the stored snapshot of the rendered manifests.
  * @module
  */
 import { parseCommit } from "../queries/revision.ts";
@@ -37,10 +42,11 @@ export interface Attempt {
   last: string[];
   /** The start of a Release's rollout, or a set's revision. */
   id?: string | undefined;
-  /** The abbreviated name of the Render that the rollout deployed. Convoy 0.5.0 did not record it. */
+  /** The abbreviated name of the Render (snapshot of manifests) that was deployed. Convoy 0.5.0 did not record it. */
   render?: string | undefined;
   /**
-   * For a Render that is only observed: the ConfigMaps and Secrets that it changes and other Releases read values from.
+   * The ConfigMaps and Secrets that these commits change, if other Releases read values from them. It is set only for
+   * an observe-only Release, whose objects another tool deploys.
    */
   values?: ChangedValues[] | undefined;
 }
@@ -48,7 +54,7 @@ export interface Attempt {
 export interface ChangedValues {
   /** Identifies the ConfigMap or Secret, as in `status.references` of a Release that reads it. */
   reference: string;
-  /** The earliest time at which the cluster can have had the change, in ms. */
+  /** The earliest time at which the live ConfigMap or Secret can have had the new content, in ms since the epoch. */
   since: number;
 }
 

@@ -63,8 +63,8 @@ export function findAttemptEntry(
 }
 
 /**
- * Returns the abbreviated name of an attempt's Render. Rows written by Convoy 0.5.0 lack it, so it is then looked up in
- * `status.history`.
+ * Returns the abbreviated name of the Render that a row of `status.commitLog` deployed. Rows written by Convoy 0.5.0
+ * lack that name, so it is then looked up in `status.history`.
  */
 export function findAttemptRender({ status }: Pick<Release, "status">, attempt: Attempt): string | undefined {
   if (attempt.render || !attempt.id) return attempt.render;
@@ -72,7 +72,7 @@ export function findAttemptRender({ status }: Pick<Release, "status">, attempt: 
   return entry && abbreviateRender(entry.renderRef);
 }
 
-/** Returns the last attempt with this Render. */
+/** Returns the last row of `status.commitLog` that deployed, or tried to deploy, the Render named `renderRef`. */
 export function findRenderAttempt(release: Release, renderRef: string | undefined): Attempt | undefined {
   const render = abbreviateRender(renderRef ?? "");
   return listAttempts(release).findLast((one) => findAttemptRender(release, one) === render);
@@ -108,7 +108,8 @@ export function followHistory(
     const known = followed.findLast(({ id }) => id);
     if (known && Date.parse(entry.startedAt) <= readStartTime(known)) continue;
     if (isRollback(entry) || entry.renderRef === history[index - 1]?.renderRef) continue;
-    // A pinned Release that is reinstalled after a retirement deploys an earlier Render again. That is no new attempt.
+    // Add no row if the Release is pinned to a Render that already has one. The Release deploys that Render again when
+    // it is reinstalled after `convoy retire`, but no new commit is involved.
     if (release.status!.pin && followed.some(({ render }) => render === abbreviateRender(entry.renderRef))) continue;
     const first = listInputCommits(release, entry);
     const commits = index === history.length - 1 ? [...new Set([...first, ...others])] : first;

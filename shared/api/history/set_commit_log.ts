@@ -29,7 +29,7 @@ export function getAttemptRevision({ id = "" }: Attempt): string {
   return id.split(".")[0]!;
 }
 
-/** Returns the last attempt of a set's revision. */
+/** Returns the last row of a ReleaseSet's `status.commitLog` that is for `revision`. */
 export function findRevisionAttempt(
   { status }: { status?: ReleaseSetStatus | undefined },
   revision: string | undefined,

@@ -29,7 +29,10 @@ interface Part {
   isShownByChild: boolean;
 }
 
-/** Splits the diff of a following root into one diff for each edited Argo CD or Flux object. */
+/**
+ * Splits a diff of Argo CD or Flux objects, such as Applications, into one diff for each edited object. Any other diff
+ * is returned whole.
+ */
 export function splitSettings(diff: ShownDiff): ShownDiff[] {
   if (!diff.sections || !diff.releases.some(isRoot)) return [diff];
   let start = 0;

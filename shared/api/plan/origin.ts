@@ -1,4 +1,8 @@
-/** Names a following root and its Releases as the users of Argo CD or Flux know them. @module */
+/**
+ * Lets a plan report use the names of Argo CD or Flux applications instead of the names of the Releases that were
+ * converted from them.
+ * @module
+ */
 import type { Release } from "../kinds/types.ts";
 import { readApplicationName, replaceReleaseNames, TOOL_NAMES } from "../state/mod.ts";
 import type { PlanDiff, PlanReport, ReportOrigin } from "./report.ts";
@@ -12,29 +16,32 @@ export function readReportOrigin(release: Release): ReportOrigin | undefined {
   return { tool, title, cluster: cluster.name, object: { kind, namespace, name, ...file && { file } } };
 }
 
-/** Whether a report entry is a following root. Its diff lists the edited Argo CD or Flux objects. */
+/**
+ * Whether a report entry is for a root Release, which converts an Argo CD or Flux repository to other Releases. The
+ * diff of such an entry lists the edited Argo CD or Flux objects.
+ */
 export function isRoot({ origin }: { origin?: ReportOrigin | undefined }): boolean {
   return origin !== undefined && !origin.object;
 }
 
 /**
- * Whether every entry of the report stands for something in Argo CD or Flux. The report can then be worded without
- * mentioning Releases.
+ * Whether every Release in the report was converted from an Argo CD or Flux object, or is the Release that does the
+ * converting. The report can then be worded without mentioning Releases.
  */
 export function isFollowed({ releases, notChecked }: PlanReport): boolean {
   const parts = [...releases, ...notChecked.filter(({ subject }) => subject)];
   return parts.length > 0 && parts.every(({ origin }) => origin);
 }
 
-/** Returns the Argo CD or Flux objects that the change edits, keyed by {@link getSettingsKey}. */
+/** Returns the Argo CD or Flux objects that the planned commits edit, keyed by {@link getSettingsKey}. */
 export function listEditedSettings({ releases, diffs }: PlanReport): Map<string, PlanDiff["objects"][number]> {
   const objects = releases.filter(isRoot).flatMap(({ diff = -1 }) => diffs[diff]?.objects ?? []);
   return new Map(objects.map((object) => [getSettingsKey(object), object]));
 }
 
 /**
- * Returns a function that replaces each `Release NAME` in a message with the application's name in Argo CD or Flux, if
- * the report has that name.
+ * Returns a function that replaces each `Release NAME` in a message with the application's name in Argo CD or Flux.
+ * Releases for which the report records no such application keep their name.
  */
 export function createRenamer({ releases, notChecked }: PlanReport): (message: string) => string {
   const titles = new Map<string, string>();

@@ -7,33 +7,34 @@ import { createScoper, describeTruncation, type Scoped, toMember } from "./summa
 import { describeVersionLabels } from "./versions.ts";
 
 /**
- * Maps the consequence types that override a diff's `change` to the word that is shown instead. If an object has
- * several of them, the first in this list wins.
+ * The word to show for an object, by the `type` of a `Consequence` that the plan predicts for it. It replaces the
+ * diff's `change`, so an object can be shown as `Recreated` instead of `Changed`. If several types apply to an object,
+ * the first in this list wins.
  */
 const EFFECTS = { Reject: "Rejected", Delete: "Deleted", Recreate: "Recreated", Keep: "Kept" } as const;
 
 /**
- * One object, grouped across all Releases in which it changes in the same way. To match the totals of the headline,
+ * One object, grouped across all Releases in which it changes in the same way. A plan's totals, such as "3 deletions",
  * count it once for each entry of `releases`.
  */
 export interface PlannedObject extends Scoped {
   /** Unset if the whole Release is rejected. */
   object: PlanObject & { file?: string } | undefined;
   /**
-   * The number of earlier objects in the same diff that have the same name. Argo CD or Flux objects in different files
-   * can share a name.
+   * Tells apart objects of one diff that have the same kind, namespace and name: 0 for the first, 1 for the second, and
+   * so on. This happens with Argo CD or Flux objects in different files.
    */
   namesake: number;
   change: PlanDiff["objects"][number]["change"] | typeof EFFECTS[keyof typeof EFFECTS];
   messages: string[];
-  /** The object's diff. Unset if the object appears in a consequence, but in no diff. */
+  /** The object's diff. Unset if only the Release's `consequences` mention the object, and no diff does. */
   diff: SelectedText | undefined;
 }
 
 /** The text of a diff, which several objects share. */
 export interface SelectedText {
   text: string;
-  /** Says which changes of version labels `text` omits. */
+  /** Describes the changes of version labels, such as `helm.sh/chart`, that are left out of `text`. */
   labels: string | undefined;
   /** Set if `text` is incomplete. It names the limit, and how to see the rest. */
   truncation: string | undefined;
@@ -47,7 +48,7 @@ interface Occurrence extends Pick<PlannedObject, "object" | "namesake" | "change
 
 /**
  * Lists the objects that the report affects, each with its change and its diff.
- * @param withLabels whether the diffs include the changes of version labels
+ * @param withLabels whether the diffs include the changes of version labels, such as `helm.sh/chart`
  */
 export function listPlannedObjects(report: PlanReport, withLabels: boolean): PlannedObject[] {
   const texts = report.diffs.map((diff) => selectText(report, diff, withLabels));
@@ -104,8 +105,8 @@ function getKey(object: PlanObject): string {
 }
 
 /**
- * Returns the key under which the diff lists the object of a consequence. A consequence always names the namespace, but
- * the diff omits it if the manifest does, so both forms are tried.
+ * Returns the one of `keys`, which identify the objects of a diff, that matches the object of a `Consequence`. A
+ * `Consequence` always names the namespace, but the diff omits it if the manifest does, so both forms are tried.
  */
 function findKey(object: PlanObject, keys: ReadonlySet<string>): string {
   return [getKey(object), getKey({ ...object, namespace: "" })].find((key) => keys.has(key)) ?? getKey(object);
@@ -115,7 +116,10 @@ function readEffect([first]: Consequence[]): PlannedObject["change"] {
   return EFFECTS[first!.type as keyof typeof EFFECTS];
 }
 
-/** Chooses between the full and the brief text of a diff, and prefers one that is not truncated. */
+/**
+ * Chooses between a diff's full text and its brief text, which omits changes of version labels. `withLabels` selects
+ * the full text. If only one of the two texts is truncated, the other is chosen regardless.
+ */
 function selectText(report: PlanReport, diff: PlanDiff, withLabels: boolean): SelectedText {
   const brief = diff.truncated || (!withLabels && !diff.brief?.truncated) ? diff.brief : undefined;
   const { text, truncated } = brief ?? diff;
@@ -126,7 +130,10 @@ function selectText(report: PlanReport, diff: PlanDiff, withLabels: boolean): Se
   };
 }
 
-/** Returns a note for each object whose change is repeated in many others, so that a reviewer can skip the rest. */
+/**
+ * Returns a note for each object whose change occurs more than `MAX_UNFOLDED` times in the report's diffs. The note
+ * says how many objects have that change, so that a reviewer can read one and skip the rest.
+ */
 function describeRepeats({ diffs, releases }: PlanReport): Map<PlanObject, string[]> {
   const byDiff = Map.groupBy(releases, ({ diff }) => diff);
   const parts = diffs.flatMap(({ objects, sections = [] }, index) =>

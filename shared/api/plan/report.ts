@@ -58,11 +58,14 @@ export interface ReviewedCommit {
 /** The Argo CD or Flux application that a Release was converted from. */
 export interface ReportOrigin {
   tool: ConvertedFrom["tool"];
-  /** The application's name, such as `shop.web` or `HelmRelease default/web`. For a following root, the tool's name. */
+  /**
+   * The application's name, such as `shop.web` or `HelmRelease default/web`. For the root Release, which converts the
+   * repository's applications to Releases, it is the name of the tool.
+   */
   title: string;
-  /** The application's cluster. For a following root, the cluster on which Argo CD or Flux runs. */
+  /** The application's cluster. For the root Release, it is the cluster on which Argo CD or Flux runs. */
   cluster: string;
-  /** The Argo CD or Flux object that defines the application. Unset for a following root. */
+  /** The Argo CD or Flux object that defines the application. Unset for the root Release. */
   object?: { kind: string; namespace: string; name: string; file?: string };
 }
 
@@ -79,7 +82,10 @@ export interface PlannedRelease {
   consequences: Consequence[];
   /** Why the merge does not deploy the change immediately, such as a pin or an approval. */
   holds?: string[];
-  /** The Render that the merge produces. Unset if it depends on Secret inputs, lookups or generated values. */
+  /**
+   * The name of the Render (snapshot of manifests) that merging the change would produce. Unset if the manifests depend
+   * on Secret inputs, cluster lookups or generated values.
+   */
   renderRef?: string;
   /** Index into `PlanReport.diffs`. Releases with equal changes share one. */
   diff?: number;
@@ -116,7 +122,8 @@ export interface DiffSection {
 
 export interface PlanDiff {
   /**
-   * The changed objects. `TakenOver` occurs only in the report for an approval, and `file` only for a following root.
+   * The changed objects. `TakenOver` means that the object moves here from another Release, and occurs only in the
+   * report for a pending approval. `file` is set only in a diff of Argo CD or Flux objects, such as Applications.
    */
   objects: (PlanObject & { change: "Added" | "Removed" | "Changed" | "TakenOver"; file?: string })[];
   /** What is shown by default, if that is less than `text`. */
@@ -132,9 +139,9 @@ export interface PlanDiff {
 /**
  * Why a part of a change is not checked.
  * - `Failure`: the author must act, as for a merge conflict or a chart version that does not exist.
- * - `Unavailable`: Convoy cannot check it now, as during an outage. A pull request is planned again.
- * - `Broken`: the application cannot be fetched or rendered with or without the change. Planning again does not help.
- * - `Limitation`: no plan can check it before the merge. It does not fail the check.
+ * - `Unavailable`: Convoy cannot check it now, as during an outage. For a pull request, Convoy retries the plan.
+ * - `Broken`: fetching or rendering the application fails both with and without the change. A retry does not help.
+ * - `Limitation`: no plan can check it before the merge. The commit status and `convoy plan --check` still pass.
  */
 export type GapCause = "Failure" | "Unavailable" | "Broken" | "Limitation";
 
@@ -144,8 +151,8 @@ export interface Gap {
   object?: PlanObject;
   message: string;
   /**
-   * Set for a gap that comes from the setup and not from the change, such as the lack of dry runs on read-only
-   * Clusters. It is shown once below the headline, and is not counted in the headline.
+   * Set if this part is unchecked because of how Convoy is set up, whatever the change is. For example, read-only
+   * Clusters allow no dry runs. It is shown once below the plan's summary line, and is not counted in that line.
    */
   isCaveat?: true;
 }
@@ -170,9 +177,15 @@ export interface PlanReport {
   comparedWith?: "Render" | "Cluster";
   /** The number of existing Releases that were examined, including those that do not change. */
   examined: number;
-  /** The following roots of the repository. The plan does not cover clusters that have no such root. */
+  /**
+   * The root Releases that convert this Argo CD or Flux repository to Releases. The plan does not cover a cluster whose
+   * applications none of them converts.
+   */
   roots?: { namespace: string; name: string }[];
-  /** Notes of a local plan: what it assumed about branches, and which clusters follow a different branch. */
+  /**
+   * Set only by `convoy plan --local`. The notes say into which branch the change is assumed to be merged, and which
+   * clusters it does not reach because they deploy another branch.
+   */
   notes?: string[];
   /** The Releases that change. */
   releases: PlannedRelease[];
@@ -181,9 +194,9 @@ export interface PlanReport {
 }
 
 /**
- * Returns the overall result of a plan. A known rejection makes it `Failing`. Otherwise any unchecked part makes it
- * `Incomplete`, even if nothing changes. Caveats and the limitations of a local plan are ignored, because every such
- * plan has some.
+ * Returns the overall result of a plan. It is `Failing` if a Release or an object is known to be rejected. Otherwise
+ * any unchecked part makes it `Incomplete`, even if nothing changes. Two sorts of unchecked parts are ignored, because
+ * they recur whatever the change is: those with `isCaveat`, and a `Limitation` in `convoy plan --local`.
  */
 export function readPlanResult({ releases, notChecked, isLocal }: PlanReport): PlanResult {
   if (releases.some(({ consequences }) => consequences.some(({ type }) => type === "Reject"))) return "Failing";

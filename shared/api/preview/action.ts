@@ -1,6 +1,6 @@
 /**
- * Defines how the API server reports the effects of an action on a Release or a ReleaseSet. See
- * docs/reference/previews.md.
+ * Defines how the API server reports what an action, such as a rollback or an approval, would do to a Release or a
+ * ReleaseSet. See docs/reference/previews.md.
  * @module
  */
 
@@ -10,16 +10,16 @@ export const PREVIEW = "preview";
 /** The prefix of a `Warning` header that describes an intended effect of the action, and not a problem. */
 export const NOTE = "note: ";
 
-/** The rollout that an action starts, at once or when its holds end. */
+/** The rollout that an action starts, either at once or when nothing, such as a pause, blocks it any longer. */
 export interface PlannedRollout {
   /** The name of the Release. */
   name: string;
-  /** The active Render, or `none`. */
+  /** The name of the Render (snapshot of manifests) that the Release runs now, or `none`. */
   from: string;
   to: string;
-  /** Whether a pin or a rollback selects the Render `to`. This decides which hooks run. */
+  /** Whether `to` is selected by `convoy pin` or a rollback, and not by the source. This decides which hooks run. */
   isPinned: boolean;
-  /** The other Releases of the set that have the same diff. */
+  /** The other Releases of the same ReleaseSet that have the same diff. */
   alike?: string[];
 }
 

@@ -318,7 +318,8 @@ function listCommits({ status }: ReleaseSet, steps: readonly StepStatus[], revis
   const known = new Set(running.map(identify));
   const commits = all.slice(newest, Math.max(oldest, newest + 1))
     .filter((other) => mayInclude(all[newest]!, other)).flatMap(toCommits);
-  // The set and its parent can read the same commit through different sources, so duplicates are removed.
+  // Each commit is listed once, even if it was read through two sources. That can happen when the ReleaseSet's own
+  // manifest and the application that it deploys are in the same Git repository.
   const added = commits.filter((commit) => !known.has(identify(commit)));
   const toKey = (commit: Commit): string => commit.subject && parseCommit(commit.revision) || identify(commit);
   return [...new Map(added.map((commit) => [toKey(commit), commit])).values()]

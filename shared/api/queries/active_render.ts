@@ -21,9 +21,11 @@ export function nextRender(status: ReleaseStatus | undefined): ReleaseStatus["ne
 }
 
 /**
- * Lists the retained Renders that succeeded before the current one, oldest first. After a rollback, the list has only
- * the Renders that precede the rollback's target. After an automatic rollback, it also has that target, as its last
- * entry.
+ * Lists the Renders (stored snapshots of manifests) that a user can roll back to, oldest first. These are the ones that
+ * succeeded before the current Render and are still stored.
+ *
+ * For example, after A, B and C were deployed, the list is A, B. After a user rolls back to B, it is only A. After an
+ * automatic rollback to B, it is still A, B.
  */
 export function listRollbackRenders(status: ReleaseStatus | undefined): RenderRow[] {
   const { history = [], renders = [] } = status ?? {};
@@ -36,7 +38,7 @@ export function listRollbackRenders(status: ReleaseStatus | undefined): RenderRo
   return [...earlier, automatic].flatMap((name) => renders.filter((r) => r.renderRef === name));
 }
 
-/** Returns the Render to which a rollback returns by default. A repeated rollback goes further back. */
+/** Returns the Render that `convoy rollback` selects by default. Each repeated rollback goes further back. */
 export function rollbackRender(status: ReleaseStatus | undefined): RenderRow | undefined {
   return listRollbackRenders(status).at(-1);
 }
@@ -44,10 +46,13 @@ export function rollbackRender(status: ReleaseStatus | undefined): RenderRow | u
 type UndoneRender = Pick<RenderRow, "renderRef" | "revision">;
 
 export interface OpenRollback {
-  /** The value to which the annotation {@link FIX_CONFIRMED} must be set to end this rollback. */
+  /**
+   * Identifies the rollback. Once a user has named the fix, the annotation {@link FIX_CONFIRMED} has this value, and
+   * the rollback is no longer open.
+   */
   id: string;
   undone: UndoneRender[];
-  /** The first entry of `undone`, which is the last Render that the source produced before the rollback. */
+  /** The first entry of `undone`, which is the newest Render that the rollback has undone. */
   replaced: UndoneRender;
 }
 

@@ -1,4 +1,8 @@
-/** Describes the removal of a ReleaseSet from its parent, for plans, prune confirmations and the web UI. @module */
+/**
+ * Describes what happens when a ReleaseSet is removed from the manifests of the Release that applies it. The text is
+ * for plans, prune confirmations and the web UI.
+ * @module
+ */
 import { formatCount, formatNames } from "../../base/format/mod.ts";
 import type { ReleaseStatus } from "../kinds/release_status.ts";
 import { GROUP, RELEASE_SETS } from "../resources.ts";

@@ -14,15 +14,18 @@ export function isOrphaned({ metadata, spec }: Pick<Release, "metadata" | "spec"
 }
 
 /**
- * The annotation with which a parent or a ReleaseSet marks a Release that it will delete later. It postpones the
- * deletion of a Release that is paused, or that can hand over only some of its objects, because a revert could not undo
- * a real deletion. The value is the Release's UID, so that a manifest cannot set the annotation to bypass the limits on
- * deletions.
+ * Marks a Release that its owner will delete later. The owner is its ReleaseSet, or the parent Release that applies its
+ * manifest.
+ *
+ * The owner sets this annotation instead of deleting the Release if the Release is paused, or if only some of its
+ * objects can move to other Releases. A Git revert can cancel the annotation, but could not cancel a real deletion. The
+ * value is the Release's UID, so that a manifest cannot set the annotation to bypass the limits on deletions.
  */
 export const DELETION_POSTPONED = "convoy.kumodo.io/deletion-postponed";
 
 /**
- * Whether the Release's parent or set has postponed its deletion, and will delete it once nothing blocks the uninstall.
+ * Whether the Release's ReleaseSet or parent Release has postponed its deletion, and will delete it once nothing blocks
+ * the uninstall.
  */
 export function isDeletionPostponed({ metadata: { annotations, uid } }: Pick<Release, "metadata">): boolean {
   return uid !== undefined && annotations?.[DELETION_POSTPONED] === uid;
@@ -33,7 +36,10 @@ export function isDeletionRequested(release: Pick<Release, "metadata">): boolean
   return release.metadata.deletionTimestamp !== undefined || isDeletionPostponed(release);
 }
 
-/** Whether a parent or a set must postpone deleting the Release, because it is paused and so could not uninstall. */
+/**
+ * Whether the Release's ReleaseSet or parent Release must postpone deleting it. That is the case if the Release is
+ * paused and has objects to uninstall, because a paused Release cannot uninstall them.
+ */
 export function mustPostponeDeletion(release: Release): boolean {
   const { metadata, spec, status } = release;
   return spec.suspend && !metadata.deletionTimestamp && !isOrphaned(release) && !isHubOnly(release) &&

@@ -54,7 +54,10 @@ export function nextValidOpening(windows: readonly Window[], now: number): numbe
   return windows.length > 0 && valid.length === 0 ? undefined : nextOpening(valid, now);
 }
 
-/** Returns when one of the valid windows next opens or closes, in ms since the epoch, or Infinity. */
+/**
+ * Returns the next time at which a deployment window opens or closes, in ms since the epoch. Returns Infinity if that
+ * never happens. Windows that fail validation are ignored.
+ */
 export function nextWindowChange(windows: readonly Window[], now: number): number {
   const times = windows.filter((window) => !validateWindow(window)).map((window) => {
     const length = durationMs(window.duration);

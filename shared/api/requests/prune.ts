@@ -17,7 +17,7 @@ export function pruneToken({ renders }: Pick<ReleaseStatus, "renders">): string 
 export const PRUNE_REQUESTS = ["confirm", "held"] as const;
 export type PruneRequest = typeof PRUNE_REQUESTS[number];
 
-/** The confirmation to delete the Releases of the removed ReleaseSet `NAMESPACE/NAME`. */
+/** `set NAMESPACE/NAME`: a user's confirmation that pruning this ReleaseSet may also delete its Releases. */
 type SetRequest = `set ${string}`;
 
 function formatRequest(status: ReleaseStatus, request: PruneRequest | SetRequest): string {
@@ -35,8 +35,9 @@ export function hasPruneRequest(
 }
 
 /**
- * Returns the value of the annotation {@link PRUNE_CONFIRMED} with the request added. A confirmation covers only the
- * removed ReleaseSets that are listed in `status.unconfirmedSets`.
+ * Returns the new value of the annotation {@link PRUNE_CONFIRMED}: the requests for the current rollout, plus
+ * `request`. For `confirm`, it also adds an entry for each ReleaseSet in `status.unconfirmedSets`. The user thereby
+ * agrees to delete the Releases of these sets, but not those of a set that is listed only later.
  */
 export function addPruneRequest(release: Release, request: PruneRequest): string {
   const { status = {} } = release;

@@ -9,8 +9,9 @@ import { RESTORED } from "../resources.ts";
 export const RESTORE_CONFIRMED = "convoy.kumodo.io/restore-confirmed";
 
 /**
- * A value of the annotation `FETCH_REQUESTED_AT`. A ReleaseSet that was restored from a backup sets it on each
- * GitRepository that has to be fetched before the set can roll back.
+ * A special value of the annotation `FETCH_REQUESTED_AT`. It gives the fetch priority, even if it was requested before
+ * the source controller started. A ReleaseSet that was restored from a backup sets it on each GitRepository that has
+ * to be fetched before the set can roll back.
  */
 export const ROLLBACK_FETCH = "rollback-after-restore";
 

@@ -11,7 +11,7 @@ export function readApplicationState(set: ReleaseSet | undefined, releases: Iter
   return OVERALL_STATES.find((state) => states.has(state)) ?? "Waiting";
 }
 
-/** Counts the applications of a following root, as in `2 of 8 failing, 1 uncompared, 5 ready`. */
+/** Counts applications by their state, as in `2 of 8 failing, 1 waiting, 5 ready`. */
 export function formatApplicationCounts(states: readonly OverallState[]): string {
   return OVERALL_STATES.flatMap((state) => {
     const { length } = states.filter((one) => one === state);

@@ -28,7 +28,7 @@ export const PLACEMENTS = {
   RollingBack: "rolling back",
   /** The rollback has failed, so the cluster may run parts of both versions. */
   RollbackFailed: "rollback failed",
-  /** The cluster has returned to an earlier Render whose commit is unknown, because Convoy 0.5.0 did not record it. */
+  /** The cluster was returned to earlier manifests, and Convoy 0.5.0 did not record which commit they came from. */
   Unknown: "unknown",
   /** A later commit has returned the cluster to what it had before this one. */
   Reverted: "reverted",
@@ -55,7 +55,7 @@ export interface CommitClusters {
   since?: string | undefined;
   /** The later commit to the application that they run, which includes this one. For `Reverted`, it is the revert. */
   laterCommit?: CommitInfo | undefined;
-  /** For `Deployed`, when the clusters got `laterCommit`. Unset if that commit needed no rollout there. */
+  /** If `state` is `Deployed`, when the clusters got `laterCommit`. Unset if that commit needed no rollout on them. */
   laterSince?: string | undefined;
   /** The chart and the images that they have now. */
   version: string;
@@ -74,7 +74,7 @@ export interface CommitApplication {
   kind: "Release" | "ReleaseSet";
   namespace: string;
   name: string;
-  /** For a converted Release, its name in Argo CD or Flux and its Cluster, such as `shop.web on prod`. */
+  /** For a Release converted from Argo CD or Flux, its name in that tool and its Cluster, as in `shop.web on prod`. */
   title?: string | undefined;
   state: Exclude<Placement, "Stopped"> | "Superseded" | "Removed";
   /** What the commit waits for, or why it has failed. */

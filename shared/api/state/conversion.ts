@@ -9,8 +9,8 @@ export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo
 export const MANIFEST_REJECTED = "ManifestRejected";
 
 /**
- * The reason of the `InSync` condition if the objects match, but Argo CD or Flux has not deleted an object that was
- * removed from Git.
+ * The reason of the `InSync` condition if all objects that are in Git match the cluster, but Argo CD or Flux has not
+ * deleted an object that was removed from Git.
  */
 export const UNPRUNED = "Unpruned";
 
@@ -27,8 +27,9 @@ export function formatOrigin({ kind, namespace, name }: Pick<ConvertedFrom, "kin
 }
 
 /**
- * Returns the name that the other tool's users know, such as `shop.web` or `HelmRelease default/web`. An Application outside
- * Argo CD's namespace is `NAMESPACE/NAME`. Returns undefined unless the Release stands for one object of the tool.
+ * Returns the name by which users of Argo CD or Flux know the Release's application, such as `shop.web` or
+ * `HelmRelease default/web`. An Application outside Argo CD's namespace is `NAMESPACE/NAME`. Returns undefined if
+ * the Release was not converted from one of these tools, or belongs to a ReleaseSet.
  */
 export function readApplicationName({ metadata, spec }: Pick<Release, "metadata" | "spec">): string | undefined {
   const from = spec.convertedFrom;
@@ -51,8 +52,9 @@ export function readPlacedName(application: Release | ReleaseSet | undefined): s
 }
 
 /**
- * Maps the name of each Release of a root to a unique display name. That is the application's name, followed by the
- * cluster or the Release's name if it would otherwise be ambiguous.
+ * Maps the name of each Release to a display name that is unique among `releases`. That is its name in Argo CD or Flux,
+ * if it has one. Duplicates get the cluster (`web on prod`) or, on the same cluster, the Release's name
+ * (`web (web-2)`).
  */
 export function nameApplications(releases: readonly Release[]): Map<string, string> {
   const names = new Map<string, string>();

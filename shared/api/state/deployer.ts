@@ -7,13 +7,13 @@ import { describeCommit } from "./commit_report.ts";
 import { DEPLOYER_GROUPS, formatOrigin, TOOL_NAMES } from "./conversion.ts";
 import { formatNamespaceFlag } from "./namespace_flag.ts";
 
-/** The reason that is shown while neither tool deploys an application, and no switch is in progress. */
+/** The reason shown if neither Convoy nor Argo CD or Flux deploys an application, and no `convoy switch` is running. */
 export const NO_DEPLOYER = "NoDeployer";
 
 export type Deployer =
   /**
-   * Argo CD or Flux deploys the application. This also holds if it syncs manually, if a user has suspended it, or if
-   * the tool has yet to create the application's object.
+   * Argo CD or Flux deploys the application. This includes an application that is synced manually, one that a user has
+   * suspended, and one whose Application, Kustomization or HelmRelease the tool has yet to create.
    */
   | { type: "Tool" }
   | { type: "Convoy" }
@@ -23,8 +23,8 @@ export type Deployer =
     /** Whether a `convoy switch` of the object is in progress. */
     isSwitching: boolean;
     /**
-     * Whether a user has to continue or undo the switch. False while it is in progress, and for a parent that
-     * `convoy switch --finish` has stopped on purpose.
+     * Whether a user has to continue or undo the switch. False while the switch is in progress. Also false if
+     * `convoy switch --finish` has deliberately stopped an object that manages others, such as an app of apps.
      */
     needsAttention: boolean;
   }
@@ -42,13 +42,15 @@ export function readDeployer(
   object: ToolObject | undefined = status?.toolObject,
 ): Deployer {
   const state = object?.state ?? "Unreadable";
-  // A converted Release applies nothing while the tool's object still runs. Any other Release applies regardless.
+  // Without `observeOnly`, Convoy deploys the application. The exception is a Release that was converted from an Argo
+  // CD or Flux object that is still running: such a Release applies nothing.
   if (!observeOnly) return { type: convertedFrom && (state === "Active" || state === "Detached") ? "Tool" : "Convoy" };
-  // A switch never stops an ApplicationSet that is converted as a whole, so Argo CD keeps deploying it.
+  // If the Release comes from an ApplicationSet instead of a single Application, Argo CD keeps deploying it, because
+  // `convoy switch` never stops an ApplicationSet.
   if (convertedFrom && !DEPLOYER_GROUPS.has(convertedFrom.kind)) return { type: "Tool" };
   if (state === "Unreadable") return { type: "Unknown" };
-  // A `Detached` Flux object still runs, but its parent no longer updates its spec. Neither tool deploys a commit that
-  // changes the spec.
+  // Treat `Detached` like `Stopped`. A detached Flux object still runs, but the Kustomization that applied it no longer
+  // updates it. A commit that changes the object's spec is therefore deployed by neither Flux nor Convoy.
   if (state !== "Stopped" && state !== "Detached") return { type: "Tool" };
   return { type: "Neither", isSwitching: object!.switch === "InProgress", needsAttention: !object!.switch };
 }
@@ -77,7 +79,7 @@ export function lacksDeployer(release: Pick<Release, "spec" | "status">): boolea
   return deployer.type === "Neither" && deployer.needsAttention;
 }
 
-/** Returns the commands that continue and that undo the switch of a Release. They have no namespace flag. */
+/** Returns the commands that continue and that undo an unfinished `convoy switch`. The caller must append `-n`. */
 export function getSwitchCommands({ metadata, status }: Release): { continue: string; undo: string } {
   const root = status?.toolObject?.parent && metadata.annotations?.[OWNER_ANNOTATION]?.split("/").at(-1);
   return root
@@ -107,8 +109,8 @@ export function describeDeployer(release: Release): string {
 }
 
 /**
- * Explains why an observing Release refuses a lifecycle action, and what to do instead. Callers put the text after a
- * colon.
+ * Explains why a Release with `spec.observeOnly` refuses an action such as a restart or a rollback, and what to do
+ * instead. The text continues an error message such as `Cannot restart Release "web": `.
  */
 export function explainRefusedAction(release: Release, isRollback: boolean): string {
   const { metadata: { name }, spec: { convertedFrom }, status } = release;
@@ -143,7 +145,10 @@ export function describeNewSwitch(release: Release): string {
   return `To switch it again, run "convoy switch ${release.metadata.name}${formatNamespaceFlag(release)}"`;
 }
 
-/** If no tool deploys the application and a user has to act, returns that problem in the form of a False condition. */
+/**
+ * Returns a synthetic condition `Deployer=False` if {@link lacksDeployer} is true, so that callers can show this
+ * problem like any failed condition.
+ */
 export function findDeployerFault(
   release: Release,
 ): { type: string; status: "False"; reason: string; message: string; lastTransitionTime: string } | undefined {

@@ -35,13 +35,16 @@ export interface Evidence {
   podsUnknown?: string | undefined;
   /** Whether a workload has no ready Pod, although it had one before the rollout or has had one since. */
   isDown?: boolean | undefined;
-  /** Whether Pods of a workload or a hook crash, or cannot be created, scheduled, started or made ready. */
+  /**
+   * Whether a workload or a hook Job has Pods that fail to be created, to be scheduled, to start, to become ready or to
+   * keep running.
+   */
   hasFailingPods?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /**
-   * Set while the rollout waits for something expected: another rollout controller, such as Flagger, that pauses on
-   * purpose, or a lost node that blocks an update.
+   * Set while the rollout waits for a known reason outside Convoy. Either another rollout controller, such as Flagger,
+   * has paused it on purpose, or a lost node blocks the update of a Pod.
    */
   controllerWait?: { message: string; isTimed: boolean; isForNode?: boolean } | undefined;
   difference?: { message: string; isInPods: boolean } | undefined;

@@ -1,4 +1,8 @@
-/** Builds the warnings about fields that keep their live value because the cluster cannot change them back. @module */
+/**
+ * Builds the warnings about fields that a rollback or a Git revert leaves at their live value, because the cluster
+ * rejects the earlier value. An example is the size of a PersistentVolumeClaim that has been expanded.
+ * @module
+ */
 import type { ReleaseStatus } from "../kinds/release_status.ts";
 
 export function describeKeptFields(fields: readonly string[]): string {

@@ -10,7 +10,10 @@ export function selectMode({ metadata, spec }: Pick<Release, "metadata" | "spec"
   return spec.desiredState === "Retired" ? "Retire" : "Manage";
 }
 
-/** Whether the Release stands for an Argo CD or Flux object, and only observes. `readDeployer` says who deploys it. */
+/**
+ * Whether the Release was converted from an Argo CD or Flux object and has `spec.observeOnly`. This does not imply that
+ * the tool still deploys the application: `readDeployer` answers that.
+ */
 export function isObservedApplication({ spec }: Pick<Release, "spec">): boolean {
   return spec.observeOnly === true && spec.convertedFrom !== undefined;
 }

@@ -1,4 +1,4 @@
-/** Finds the version to show for a Render of a Release, which is the last commit that changed its inputs. @module */
+/** Chooses the commit to show as the version of a Release's rendered manifests. @module */
 import { type HistoryEntry, withChangingCommit } from "../history/mod.ts";
 import type { Release } from "../kinds/types.ts";
 import { activeRender } from "../queries/active_render.ts";
@@ -8,20 +8,21 @@ export type NamedVersion = Pick<HistoryEntry, "revision" | "commit" | "changedBy
 export type RenderKey = NamedVersion & { renderRef: string; time?: string };
 
 /**
- * Returns the last commit that changed the Render's inputs. A commit to another application therefore does not change
- * the version that is shown.
+ * Returns the last commit that changed the files from which `render` was rendered. For example, if commit A changes
+ * this application and the later commit B changes only another one, the version that is shown stays A.
  */
 export function findVersion({ status }: Release, render: RenderKey): NamedVersion {
   const { history = [], next } = status ?? {};
   const rollouts = history.filter(({ renderRef }) => renderRef === render.renderRef);
   const own = rollouts.findLast(({ revision }) => revision === render.revision);
-  // A pending revert has the same Render as an earlier commit, and must not be named after that commit's rollout.
+  // For the version that waits to be deployed (`next`), do not fall back to an earlier rollout of identical manifests.
+  // Otherwise a Git revert would be shown as the old commit whose manifests it restores.
   return withChangingCommit(render === next ? own ?? render : own ?? rollouts.at(-1) ?? render);
 }
 
 /**
- * Like {@link readRevision}, but returns the last commit that changed the inputs of that revision. The result changes
- * only once a rollout is applied.
+ * Like {@link readRevision}, but for a Git source it returns the last commit up to that revision that changed the
+ * application's files. During a rollout, it keeps returning the previous version until the new one is fully applied.
  */
 export function readAppliedName(release: Release): string | undefined {
   const { spec, status } = release;
@@ -32,8 +33,8 @@ export function readAppliedName(release: Release): string | undefined {
 }
 
 /**
- * Returns the revision to show for the Release's active Render. For an observing Release, it uses the Render that the
- * cluster is compared with.
+ * Returns the revision to show for the manifests that the Release is rolling out or has rolled out last. If the Release
+ * only observes, it uses the manifests that the cluster is compared with.
  */
 export function readNamedRevision(release: Release): string | undefined {
   const { status } = release;

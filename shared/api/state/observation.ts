@@ -1,6 +1,6 @@
 /**
- * Decides whether an application of a following root matches Git, and whether it has a problem on the cluster. The CLI
- * and the web UI only format the result.
+ * For a followed Argo CD or Flux repository, decides whether each application matches Git, and whether it has a problem
+ * on the cluster. The CLI and the web UI only format the result.
  * @module
  */
 import { MANIFEST_REJECTED } from "./conversion.ts";
@@ -10,20 +10,21 @@ import { SECRET_UNREADABLE } from "./read_only.ts";
 import type { ReleaseState, StoredCondition } from "./release_state.ts";
 
 /**
- * How the cluster compares with Git.
- * - `Unconverted`: the tool's object has no equivalent Release.
- * - `Unregistered`: the hub has no Cluster for its destination.
+ * How the cluster compares with Git. These values say why there is no result:
+ * - `Pending`: the comparison has not finished yet.
+ * - `Unconverted`: the Argo CD or Flux object could not be converted to an equivalent Release.
+ * - `Unregistered`: the application's destination cluster has not been added to Convoy.
  * - `Blocked`: anything else prevents the comparison, such as a render error, an outage or a pause.
  */
 export type Comparison = "Matching" | "Differing" | "Pending" | "Unconverted" | "Unregistered" | "Blocked";
 
 /**
- * The state of an observed application. `obstacle` and `fault` are independent, because Argo CD or Flux keeps deploying
- * an application that Convoy cannot render.
+ * The state of an application that Argo CD or Flux deploys and Convoy only observes. `obstacle` and `fault` can each be
+ * set without the other. For example, Argo CD can deploy a healthy application that Convoy fails to render.
  */
 export interface Observation {
   comparison: Comparison;
-  /** Why Convoy cannot compare the application. That says nothing about the application itself. */
+  /** Why Convoy cannot compare the application with Git. The application may still be running fine. */
   obstacle?: StoredCondition | undefined;
   /** What is wrong on the cluster: no tool deploys the application, a manifest is rejected, or an object is unhealthy. */
   fault?: StoredCondition | undefined;
@@ -33,8 +34,8 @@ export function classifyApplication(state: ReleaseState): Observation {
   const { release, conditions: { InSync: { current: inSync }, Healthy: { current: healthy } } } = state;
   const { comparison, obstacle } = compare(state);
   const isRejected = comparison === "Differing" && inSync?.reason === MANIFEST_REJECTED;
-  // If Convoy cannot render the commit that the tool has deployed, objects of the earlier Render may be missing for a
-  // good reason. Only degraded objects then count as unhealthy.
+  // If Convoy cannot render the newest commit, count only degraded objects as unhealthy, and not missing ones. Convoy
+  // then checks the objects of an older commit, and Argo CD or Flux may have correctly deleted some of them since.
   const isUnrendered = obstacle?.status === "False" || obstacle?.reason === SECRET_UNREADABLE;
   const isUnhealthy = healthy?.status === "False" &&
     (!isUnrendered || release.status?.healthSummary?.degraded !== 0);
@@ -57,7 +58,10 @@ function compare(state: ReleaseState): Omit<Observation, "fault"> {
   return isBlocked ? { comparison: "Blocked", obstacle: inSync } : { comparison: "Pending" };
 }
 
-/** Whether an observing Release has rendered its source. Otherwise, `InSync` describes an earlier Render. */
+/**
+ * Whether the Release only observes and has rendered the current state of its source. If the rendering is pending or
+ * has failed, `InSync` still describes the comparison with older manifests.
+ */
 export function comparesSource({ release, mode, conditions: { Applied } }: ReleaseState): boolean {
   return mode === "Observe" && Applied.current?.reason === "ObserveOnly" && release.spec.desiredState !== "Retired";
 }

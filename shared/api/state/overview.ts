@@ -23,9 +23,11 @@ import {
 } from "./release_state.ts";
 
 /**
- * The overall states, with the most urgent first. `Paused` is a state that a user requested. An observing Release is
- * `Differing` instead of `Drifted`. An application that another tool deploys is `Uncompared` instead of `Failing` if
- * only Convoy has an error.
+ * The overall states, with the most urgent first. Three of them need an explanation:
+ * - `Differing` replaces `Drifted` for a Release that only observes.
+ * - `Uncompared` replaces `Failing` if Argo CD or Flux deploys the application, and the error only keeps Convoy from
+ *   comparing it with Git. An example is a chart that Convoy cannot render.
+ * - `Paused` means that a user has deliberately halted the application or its updates.
  */
 export const OVERALL_STATES = [
   "Failing",
@@ -184,8 +186,8 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
 }
 
 /**
- * Whether the last lifecycle action is out of date: it is a rollback whose pin has ended, or a later rollout has
- * succeeded.
+ * Whether the action in `status.lifecycle`, such as a restart, is out of date. That is so if a later rollout has
+ * succeeded, or if the action is a rollback and the `spec.pin` that it set has been removed or replaced.
  */
 function isActionSuperseded({ release }: ReleaseState): boolean {
   const { status } = release;

@@ -1,6 +1,6 @@
 /**
- * Determines the rollout state of one revision of a Release's input, such as a commit. docs/reference/commits.md lists
- * the states that users see.
+ * Determines how far a Release has got with one revision, such as a commit of its source or of its values repository.
+ * docs/reference/commits.md lists the states that users see.
  * @module
  */
 import type { ReleaseStatus } from "../kinds/release_status.ts";

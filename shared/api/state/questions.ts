@@ -38,8 +38,8 @@ export function describeUnhealthy(state: ReleaseState): string | undefined {
 export function describeNotReady(state: ReleaseState, until: Milestone = "Healthy"): string | undefined {
   const { release: { metadata, spec }, conditions: { Applied: applied, RolloutSucceeded: { stored: rollout } } } =
     state;
-  // Another tool applies the objects of an observing Release, so only their health is known. For a converted Release, a
-  // separate gate waits until that tool has applied them.
+  // If the Release only observes, judge it by its health, because it never applies anything itself. If it was converted
+  // from Argo CD or Flux, let `Applied` pass here: a separate check waits until that tool has applied the objects.
   if (spec.observeOnly) return until === "Applied" && spec.convertedFrom ? undefined : describeUnhealthy(state);
   const flag = formatNamespaceFlag(state.release);
   if (spec.suspend) return `it is paused by spec.suspend; convoy unpause ${metadata.name}${flag} ends that`;
@@ -116,7 +116,8 @@ export function needsSync(release: Pick<Release, "metadata" | "spec" | "status">
 }
 
 /**
- * Part of the message that says why a new Release waits before it changes objects. It follows the words "objects of".
+ * Completes the phrase "objects of ..." in the messages about a new Release that waits before its first rollout,
+ * because the objects on the cluster carry the label of a Release that Convoy does not know.
  */
 export const LOST_RELEASE = "a Release that this hub does not have, and that may have been rolled back or held";
 
@@ -161,7 +162,10 @@ export function isReachedBySet(release: Release): boolean {
   return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);
 }
 
-/** If the spec no longer requests what the last lifecycle action asked for, returns the explanation. */
+/**
+ * Returns a message if the spec no longer requests the action in `status.lifecycle`, or else undefined. For example,
+ * the action was Suspend, but a user has since set `spec.desiredState` back to Running.
+ */
 export function describeUndone(
   { spec }: Release,
   { lifecycle, pin }: NonNullable<Release["status"]>,

@@ -7,7 +7,10 @@ import type { Cluster } from "../kinds/types.ts";
  */
 export const READ_ONLY = "convoy.kumodo.io/read-only";
 
-/** The reason of `Applied` for an observing Release whose render needs a Secret of a read-only Cluster. */
+/**
+ * The reason of the `Applied` condition if a Release that only observes cannot render its manifests, because that needs
+ * a Secret from the cluster. Convoy may not read Secrets on a read-only Cluster.
+ */
 export const SECRET_UNREADABLE = "SecretUnreadable";
 
 type ClusterMetadata = Pick<Cluster, "metadata">;

@@ -17,7 +17,8 @@ export interface ReferenceVersion {
   /** The key of the Release that applies the object. */
   supplier?: string | undefined;
   /**
-   * When the ConfigMap or Secret was last updated, if no Release applies it. This is not stored in `status.references`.
+   * When the ConfigMap or Secret was last updated. It is set only for an object without a `supplier`, and is not stored
+   * in `status.references`.
    */
   writtenAt?: string | undefined;
 }

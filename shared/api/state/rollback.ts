@@ -1,10 +1,14 @@
-/** Answers questions about the pins and rollbacks of a Release, such as which Render a rollback would leave. @module */
+/**
+ * Answers questions about the pins and rollbacks of a Release. A pin makes a Release stay at one Render (a stored
+ * snapshot of rendered manifests), and a rollback sets a pin to an earlier Render.
+ * @module
+ */
 import type { Release } from "../kinds/types.ts";
 import { activeRender, findOpenRollback, type RenderRow } from "../queries/active_render.ts";
 import { findSetReturn } from "../queries/set_renders.ts";
 import { activePin } from "./expiry.ts";
 
-/** With these reasons of `Applied`, the newest change has not reached the cluster. */
+/** The reasons of the `Applied` condition that mean that the newest change could not be fetched or rendered. */
 export const UNRENDERED: readonly string[] = ["SourceFailed", "RenderFailed", "EmptyRender"];
 
 /**
@@ -25,8 +29,8 @@ export function getRollbackReason({ reason }: { reason?: string | undefined }): 
 }
 
 /**
- * Returns the Render that the Release runs, or that its pin will deploy. A rollback request sends it as the
- * precondition `from`.
+ * Returns the version that a rollback would start from: the one that the Release is pinned to or, without a pin, runs.
+ * A client sends its name in the field `from`, so that the rollback fails if it has changed in the meantime.
  * @param now in ms since the epoch
  */
 export function findRollbackOrigin(release: Pick<Release, "spec" | "status">, now: number): RenderRow | undefined {
@@ -36,15 +40,15 @@ export function findRollbackOrigin(release: Pick<Release, "spec" | "status">, no
   return pinned ?? activeRender(release.status);
 }
 
-/** Whether a pin or the Release's set has selected a stored Render whose rollout has not started. */
+/** Whether a pin or the Release's ReleaseSet has selected an earlier version whose rollout has not started yet. */
 export function awaitsReturn(release: Release, now: number): boolean {
   return findRollbackOrigin(release, now)?.renderRef !== activeRender(release.status)?.renderRef ||
     findSetReturn(release) !== undefined;
 }
 
 /**
- * Whether a pin that is not a rollback has replaced a deployed Render that the source still produces. Removing the pin
- * deploys that Render again.
+ * Whether removing the pin would deploy a version again that the pin has replaced. For example, the Release ran v2, a
+ * user pinned it to v1, and the source is still at v2. False if a rollback has set the pin.
  */
 export function isUndoneByPin(release: Pick<Release, "metadata" | "status">): boolean {
   const { pin, next, renders = [] } = release.status ?? {};

@@ -151,7 +151,7 @@ function describePin(set: ReleaseSet, { step, revision }: StepStatus): string {
     : `was rolled back${by}, and is pinned to ${target}`;
 }
 
-/** Returns the problem that the headline of a failed step names. */
+/** Returns the entry of `status.problems` that the set's one-line summary gives as the cause of a step's failure. */
 export function findHeadlineProblem(
   set: ReleaseSet,
   { step, trigger, failedClusters = [] }: StepStatus,

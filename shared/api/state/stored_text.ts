@@ -16,7 +16,8 @@ export function parseStaleWarnings(warnings: readonly string[]): Staleness {
 }
 
 /**
- * Returns one warning for each cause of stale results. The warning names the first condition that the cause affects.
+ * Returns one warning for each reason why conditions are stale, such as a stopped observer. If one reason affects
+ * several conditions, the warning names only the first.
  */
 export function formatStaleness(staleness: Staleness): string[] {
   return [...Map.groupBy(Object.entries(staleness), ([, cause]) => cause)]
@@ -58,7 +59,9 @@ export function parseConnectionError(message: string): string | undefined {
   return /\bCluster \S+ cannot be reached: (.+)/s.exec(message)?.[1];
 }
 
-/** Returns the first Cluster whose freeze a ReleaseSet waits for. */
+/**
+ * Returns the name of the first frozen Cluster in a ReleaseSet's message that it waits for a deployment freeze to end.
+ */
 export function parseFrozenCluster(message: string): string | undefined {
   return /the end of the freeze of ([\w.-]*\w)/.exec(message)?.[1];
 }
@@ -216,7 +219,10 @@ export function isSyncedByReport(inSync: { message: string } | undefined): boole
   return inSync?.message.includes(SYNCED_BY_TOOL) ?? false;
 }
 
-/** Returns the cause in a conversion error. @param subject the tool's object, with its file if that is known */
+/**
+ * Removes the prefix `Cannot convert SUBJECT: ` from an error message, which leaves the cause.
+ * @param subject the Argo CD or Flux object, such as `HelmRelease media/sonarr in apps/sonarr.yaml`
+ */
 export function omitConversionSubject(message: string, subject: string): string {
   return message.replace(`Cannot convert ${subject}: `, "");
 }

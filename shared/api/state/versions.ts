@@ -5,10 +5,13 @@ import type { Release, ReleaseSet } from "../kinds/types.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseVersion } from "../kinds/release_status.ts";
 
-/** Why the version of the latest rollout, or that of an observed Render, does not count as running. */
+/**
+ * The label of a version that is shown next to the running one, as in `web:1.1 -> web:1.2 (failed)`. `in Git` marks the
+ * desired version of a Release that only observes. The other values describe the version's rollout.
+ */
 export type RolloutPhase = "rolling out" | "failed" | "stopped" | "pending" | "in Git";
 
-/** Whether the version is expected to run, in contrast to one that has failed or is held. */
+/** Whether the version is on its way to the cluster, in contrast to one that has failed, is stopped or still waits. */
 export function isAhead(phase: RolloutPhase): boolean {
   return phase === "rolling out" || phase === "in Git";
 }
@@ -25,7 +28,7 @@ const MAX_SUMMARY_ITEMS = 3;
 /** The maximum number of images and charts that a set records for a step. A list of this length may be incomplete. */
 export const MAX_STEP_VERSIONS = 10;
 
-/** Returns the revision that was deployed, or for an observing Release the one that the cluster is compared with. */
+/** Returns the deployed revision. If the Release only observes, returns the one that the cluster is compared with. */
 export function readRevision({ status }: Release): string | undefined {
   return (status?.observedSince ? status.next : status?.source)?.revision;
 }
@@ -141,8 +144,8 @@ export function readRunningVersions(set: Pick<ReleaseSet, "status">, status: Ste
     items: isDue && status.versions ? listRevisionVersions(set, step, revision) : [],
     phase: state === "Failed" ? "failed" : "pending",
   };
-  // If `running` is truncated, an item that it lacks may run anyway. The item then counts as added only if `running`
-  // has another version of it.
+  // Find the images and charts that do not run yet. If `running` has been cut to its maximum length, an image can run
+  // without being listed. In that case, report an image or chart only if `running` lists another version of it.
   const replaced = running.filter((item) => !items.includes(item)).map(removeVersion);
   const added = items.filter((item) =>
     !running.includes(item) && (running.length < MAX_STEP_VERSIONS || replaced.includes(removeVersion(item)))
@@ -193,7 +196,10 @@ export function formatSetVersions(set: ReleaseSet): string {
   return formatList(steps.filter(([, versions]) => versions).map((step) => step.join(": ")));
 }
 
-/** Returns a text such as `4f2a9c1 on 1 of 3 clusters, 9b2d4e0 on 2`, unless all clusters have the step's revision. */
+/**
+ * Returns a text such as `4f2a9c1 on 1 of 3 clusters, 9b2d4e0 on 2`. Returns undefined if all clusters of the step run
+ * the step's revision.
+ */
 export function describeDeployed(set: Pick<ReleaseSet, "status">, { step, deployed }: StepStatus): string | undefined {
   const names = (deployed?.revisions ?? []).map(({ revision }) => summarizeRevision(set, revision, step).version);
   return deployed?.revisions.map(({ revision, clusters }, i) => {

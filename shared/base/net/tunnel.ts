@@ -40,7 +40,8 @@ export async function openHttpTunnel(
 ): Promise<net.Socket> {
   let status = 0;
   const request = new EventEmitter().on("proxyConnect", (response) => status = response.statusCode);
-  // The library does not expose its socket, but creates it synchronously, so capture it from the diagnostics channel.
+  // Capture the socket from the diagnostics channel, because HttpsProxyAgent does not expose it while it connects. The
+  // agent creates the socket synchronously, so no other socket can appear during the subscription.
   const onSocket = (message: unknown) => track((message as { socket: net.Socket }).socket);
   diagnostics.subscribe("net.client.socket", onSocket);
   const connecting = new HttpsProxyAgent(proxy, { keepAlive: true, ...(ca ? { ca } : {}) })

@@ -44,10 +44,14 @@ export interface ApplyOptions {
   /** All manifests of the Release, which show the autoscalers that it adds or removes. */
   manifests?: readonly Unstructured[] | undefined;
   /**
-   * The object's earlier versions. If set, a rollback or a revert keeps the fields that the cluster cannot change back.
+   * The object's manifests from earlier rollouts. If set, a rollback or a Git revert keeps the live value of a field
+   * whose earlier value the cluster rejects, such as the size of an expanded volume, instead of failing.
    */
   past?: Past | undefined;
-  /** Finds the manifest's change for ignore rules with `applyChanges`. If unset, no ignored field is changed. */
+  /**
+   * Returns how the manifest has changed since an earlier rollout. An ignore rule with `applyChanges` needs this to
+   * write an ignored field when its value changes in the source. If unset, ignored fields are never written.
+   */
   findChange?: FindChange | undefined;
   /** Awaited before each attempt to change the live object. If it throws, the object is not changed. */
   onUpdate?(live: Unstructured): Promise<void>;
@@ -143,8 +147,8 @@ class Apply {
   /** Immutable fields that admission rewrites on creation. Their live values are sent. */
   #rewrittenFields: readonly string[] | undefined;
   /**
-   * The manifest with an annotation that lists the fields that the cluster cannot change back. Unset until such fields
-   * are found.
+   * The manifest, plus an annotation that lists the fields that keep their live value because the cluster rejects their
+   * earlier value. Unset until a rollback or a Git revert runs into such a field.
    */
   #marked: Unstructured | undefined;
 

@@ -1,16 +1,17 @@
 /**
- * Applies objects to target clusters and removes them. Used by the Release controller, the drift loop and `convoy diff`.
+ * Applies objects to target clusters and removes them. Used by the Release controller, the drift loop and
+ * `convoy diff`.
  *
  * An apply (`apply.ts`) and its dry run (`dry_run.ts`) take the same steps:
  *
  * 1. Skip the object if an annotation excludes it (`annotations.ts`).
- * 2. Decide which fields to adopt and which to preserve (`policy.ts`, `autoscaled.ts`), and edit `managedFields`
- *    (`managed_fields.ts`).
- * 3. Omit the preserved fields (`ignored_paths.ts`), and stop if nothing would change (`settled.ts`).
- * 4. Write the object (`write.ts`). An immutable change may lead to recreation (`recreate.ts`). A return to an earlier
- *    version keeps the fields that cannot go back (`irreversible.ts`).
+ * 2. Decide which fields to take over from other field managers, and which to leave at their live value (`policy.ts`,
+ *    `autoscaled.ts`). Edit `managedFields` accordingly (`managed_fields.ts`).
+ * 3. Omit the fields that keep their live value (`ignored_paths.ts`), and stop if nothing would change (`settled.ts`).
+ * 4. Write the object (`write.ts`). If an immutable field changes, the object may be recreated (`recreate.ts`). A
+ *    rollback or a Git revert skips the fields whose earlier value the cluster rejects (`irreversible.ts`).
  *
- * `preview.ts` adds the checks for creation and recreation to the dry run.
+ * `preview.ts` extends the dry run to objects that would be created or recreated.
  *
  * @module
  */

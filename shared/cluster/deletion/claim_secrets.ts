@@ -12,7 +12,9 @@ import { CLAIMS, type ClusterReader, unlessForbidden } from "./reader.ts";
 import { findServerClaims } from "./server_claims.ts";
 import type { ClaimUse, DeletionScope, Denial, SecretUses } from "./types.ts";
 
-/** Returns the PersistentVolumeClaims that hold data and whose names match one of `uses`. */
+/**
+ * Returns those PersistentVolumeClaims that hold data and are named in `uses`. There, `data-db-*` matches `data-db-0`.
+ */
 export function selectBoundClaims(claims: readonly Unstructured[], uses: readonly ClaimUse[]): Unstructured[] {
   return claims.filter((claim) =>
     holdsData(claim) &&
@@ -29,8 +31,9 @@ export async function findNeedingClaims(
   const { namespace = "" } = secret.metadata;
   return [
     ...claims.length > 0 ? selectBoundClaims(await reader.list(CLAIMS, namespace), claims) : [],
-    // Skip the claims of servers, such as a shared database, if the Secret has `delete-data`. With that annotation, the
-    // user accepts losing access to the data there.
+    // Also include the claims of the servers that the workloads connect to, such as a shared database. Skip those if
+    // the Secret has the annotation `convoy.kumodo.io/delete-data`, with which the user accepts losing access to that
+    // data.
     ...client && !allowsDataLoss(secret) ? await findServerClaims(namespace, client, reader) : [],
   ];
 }
@@ -49,8 +52,8 @@ export async function isNeededExternally(
 }
 
 /**
- * Denies deleting a Secret if a claim that may need it is not being deleted too, or if data outside the cluster may
- * need it.
+ * Returns a denial if the Secret must not be deleted, because data that may need it would remain. That data can be in a
+ * PersistentVolumeClaim that is not being deleted along with the Secret, or outside the cluster.
  */
 export async function checkClaimSecret(
   secret: Unstructured,

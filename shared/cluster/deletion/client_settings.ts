@@ -10,7 +10,7 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import { type ClusterReader, unlessForbidden } from "./reader.ts";
 import type { Client } from "./types.ts";
 
-/** Can contain Secret data. */
+/** One argument, environment variable or configuration entry of a workload. It can contain Secret data. */
 export interface Setting {
   /** The setting's name, including the names of the enclosing keys and sections. */
   name: string;
@@ -22,7 +22,10 @@ export interface Setting {
 const ASSIGNMENT = /^([\s-]*)(?:export )?["']?([\w.-]+)["']?\s*(?:=>?|:(?!\S)|(?<=["']):)(.*)$/;
 const COMPACT_JSON_KEY = /(?<=[{,] ?)(?="[\w.-]+":)/;
 
-/** Lists the arguments and the environment of the containers, and the data of the client's Secrets and ConfigMaps. */
+/**
+ * Lists the settings of the workloads in `client`: their containers' arguments and environment variables, and the data
+ * of the Secrets and ConfigMaps that they refer to.
+ */
 export async function listSettings(namespace: string, client: Client, reader: ClusterReader): Promise<Setting[]> {
   const settings: Setting[] = [];
   const found = new Set<string>();
@@ -87,7 +90,10 @@ function listProducedKeys(name: string, objects: readonly Unstructured[]): Setti
   ]).map((key) => ({ name: key }));
 }
 
-/** Returns one setting for a single value, and one for each line of a file. */
+/**
+ * Parses `text`, the value of the key or variable `name`, into settings. A text of one line is itself a setting called
+ * `name`. In addition, each line is parsed as a line of a configuration file, such as `host: db`.
+ */
 function parseSettings(name: string, text: string): Setting[] {
   const lines = text.trim().split(text.trim().includes("\n") ? /\r?\n/ : COMPACT_JSON_KEY);
   const settings: Setting[] = lines.length === 1 ? [{ name, value: lines[0]! }] : [];
@@ -96,8 +102,9 @@ function parseSettings(name: string, text: string): Setting[] {
   for (const line of lines.filter((one) => !/^\s*([#;]|\/\/|$)/.test(one))) {
     section = /^\s*\[+([\w.-]+)\]+\s*$/.exec(line)?.[1] ?? section;
     const [, { length: indent } = "", key, value = line] = ASSIGNMENT.exec(line) ?? [];
-    // Compact JSON has no indentation, so a key followed by `{` gets the indent -1. It then stays a parent of the
-    // following keys until its closing brace.
+    // `parents` holds the keys that enclose this line. In YAML, a key stops being a parent at the next key that is not
+    // indented further. One-line JSON has no indentation, so a key followed by `{` is stored with the indent -1. It
+    // then passes this filter, and is removed at its closing brace instead.
     if (key) parents = parents.filter((parent) => parent.indent < indent);
     const path = [name, section, ...parents.map((parent) => parent.key), key ?? ""];
     settings.push({ name: key ? path.join(" ") : "", value });

@@ -10,14 +10,17 @@ import type { Client } from "./types.ts";
 const ENGINES = "postgres|postgresql|pgsql|mysql|mariadb|mongo|mongodb|mssql|sqlserver|oracle|cockroachdb|clickhouse|" +
   "cassandra|couchdb|neo4j";
 
-/** `STORE_NAME`, `ADDRESS_NAME` and `CACHE_NAME` are matched against the words of a setting's name. */
+/**
+ * `STORE_NAME`, `ADDRESS_NAME` and `CACHE_NAME` are matched against a setting's name after it is split into lowercase
+ * words. For example, `DB_HOST` and `dbHost` both become `db host`.
+ */
 const STORE_NAME = new RegExp(
   `\\b(${ENGINES}|(postgres|mysql)db|db|databases?|datasource|rds|pg|jdbc|sql|sqlalchemy|s3|minio|connection ?strings?)` +
     "\\b|\\b(pg|db)host\\b",
 );
 const ADDRESS_NAME =
   /(host|hosts|hostname|server|addr|address|endpoint|url|uri|dsn|connection|conn)$|\bconnection ?string/;
-/** Settings for a cache are ignored, because a new key or password cannot cause a permanent loss of data there. */
+/** Matches the settings of a cache. They are ignored, because losing the password of a cache loses no lasting data. */
 const CACHE_NAME = /\b(redis|valkey|memcached?|cache)\b/;
 
 const STORE_URL = new RegExp(
@@ -45,8 +48,9 @@ export async function usesExternalStore(namespace: string, client: Client, reade
     const isAddress = STORE_NAME.test(words) && ADDRESS_NAME.test(words);
     const { value } = setting;
     if (value === undefined || value.startsWith("vault:")) {
-      // An unreadable address counts as external, unless an object of the Render has `delete-data`. In that case, the
-      // address may be missing because an operator's database has just been deleted together with its Secret.
+      // If a database address cannot be read, assume that the database is outside the cluster. Do not assume that if
+      // one of the Release's manifests has the annotation `convoy.kumodo.io/delete-data`. Convoy may then just have
+      // deleted a database that an operator ran in the cluster, and with it the Secret that held the address.
       if (isAddress && !client.objects.some(allowsDataLoss)) return true;
       continue;
     }
@@ -84,7 +88,8 @@ async function isExternal(
 ): Promise<boolean> {
   if (/^(localhost|127\..*|0\.0\.0\.0|\d*)$/.test(host)) return false;
   const [name, other = namespace, ...domain] = host.replace(/\.$/, "").split(".");
-  // The host name may come from a Secret, so never put it in a request. List the namespaces and Services instead.
+  // List the namespaces and Services, instead of getting them by name. The host name may come from a Secret, so it must
+  // not appear in the URL of a request.
   const namespaces = other === namespace ? undefined : await unlessForbidden(reader.list(NAMESPACES));
   const exists = other === namespace || namespaces?.some(({ metadata }) => metadata.name === other);
   // `svc` can be at any position, because the host name of a StatefulSet's Pod has one more DNS label before it.

@@ -57,8 +57,8 @@ export function findKeepMarker(object: Marked, cause: DeletionCause): string | u
 }
 
 /**
- * Like {@link findKeepMarker}, but also keeps the CRDs of a Release that replaces an Argo CD Application, because Argo
- * CD does not delete CRDs either.
+ * Returns why the object must not be deleted, like {@link findKeepMarker}. If the Release replaces an Argo CD
+ * Application, it also returns a reason for a CRD, because Argo CD does not delete CRDs either.
  */
 export function findKeepReason(object: KubeObject, cause: DeletionCause, { spec }: Release): string | undefined {
   const isKept = spec.render.argocd && object.kind === "CustomResourceDefinition" &&

@@ -21,8 +21,8 @@ export function isServiceOf(object: Unstructured, labels: unknown): boolean {
 }
 
 /**
- * Returns the claims that hold the data of the servers which `client` uses. An object that the Cluster's credentials
- * may not read counts as missing.
+ * Returns the PersistentVolumeClaims of the servers, such as databases, that the workloads in `client` connect to. If
+ * the Cluster's credentials may not read an object, the search treats that object as missing.
  */
 export async function findServerClaims(
   namespace: string,
@@ -36,7 +36,8 @@ export async function findServerClaims(
     ...secrets.flatMap((one) => Object.values(getObject(one, "data")).map((text) => Buffer.from(`${text}`, "base64"))),
     ...configMaps.flatMap((one) => Object.values(getObject(one, "data"))),
   ].join("\n").replace(SCHEME_OR_PATH, " ");
-  // A Secret often has the name of its server.
+  // Collect the possible names of a server's Service: every word in the settings, and the names of the workloads'
+  // Secrets, because a Secret is often named after the server whose password it holds.
   const names = new Set([...settings.split(/[^\w-]+/), ...client.secrets]);
   const claims = await selectClaims(namespace, names, client.secrets, secrets, reader);
   for (const [other, services] of await listRemoteServices(settings, reader)) {
@@ -46,9 +47,9 @@ export async function findServerClaims(
 }
 
 /**
- * Returns the claims in one namespace that hold the data of the client's servers.
- * @param names the words that may be names of Services that the client uses
- * @param liveSecrets those of the client's Secrets that exist
+ * Returns the PersistentVolumeClaims in `namespace` that belong to servers which the workloads connect to.
+ * @param names the words that may be the names of those servers' Services
+ * @param liveSecrets those of the workloads' Secrets that exist on the cluster
  */
 async function selectClaims(
   namespace: string,
@@ -66,7 +67,8 @@ async function selectClaims(
     labels: pod.metadata.labels,
     references: podReferences({ ...pod, spec: { ...getObject(pod, "spec"), imagePullSecrets: [] } }),
   }));
-  // An operator's resource owns its claims, and the Secrets and Services that it creates for clients.
+  // Collect the owners of the Secrets and Services that the workloads use. If an operator runs the server, one custom
+  // resource owns both those and the server's claims, so a claim that descends from such an owner is selected below.
   const owners = new Set(
     [...liveSecrets, ...services].flatMap(({ metadata }) => metadata.ownerReferences ?? []).map(({ uid }) => uid),
   );
@@ -77,8 +79,8 @@ async function selectClaims(
       services.some((service) => isServiceOf(service, labels)) ||
       secrets.some((name) => references.has(`Secret/${name}`))
     );
-    // Also match by the claim's name, because a Service may have no selector, and the server may be uninstalled
-    // already.
+    // Also select a claim if its name contains the server's name, as in `data-postgres-0`. The search by Pods fails if
+    // the Service has no selector, or if the server is already uninstalled.
     const isNamed = listServerNames(claim).some((name) =>
       users.length === 0 ? names.has(name) : services.some(({ metadata }) => metadata.name === name)
     );
@@ -100,8 +102,9 @@ function listServerNames({ metadata: { name } }: Unstructured): string[] {
 }
 
 /**
- * Finds the host names of the form `SERVICE.NAMESPACE` in the settings, and returns the Service names by namespace.
- * Other words are dropped, so that text from a Secret does not end up in a request.
+ * Finds the host names of the form `SERVICE.NAMESPACE` in `settings`, and returns the Service names by namespace. A
+ * match counts only if the namespace exists or, if namespaces cannot be listed, if `.svc` follows it. The caller puts
+ * the namespace into requests, and other text from a Secret must not end up there.
  */
 async function listRemoteServices(settings: string, reader: ClusterReader): Promise<Map<string, Set<string>>> {
   const hosts = [...settings.matchAll(/(?<![\w-])([a-z][a-z\d-]*)(?=\.([a-z\d-]+)(\.svc\b)?)/g)];

@@ -2,7 +2,7 @@ import type { Release } from "../../api/mod.ts";
 import type { Unstructured, WriteOptions } from "../../kube/client/mod.ts";
 import type { Target } from "../target/mod.ts";
 
-/** The name of a claim. For a claim template, `*` takes the place of the ordinal. */
+/** The name of a PersistentVolumeClaim. For the claims of a StatefulSet, `*` replaces the Pod's index: `data-db-*`. */
 export type ClaimUse = string;
 
 /** The workloads that use a Secret. Their settings can contain Secret data. */
@@ -15,7 +15,7 @@ export interface Client {
   containers: readonly unknown[];
   /** Whether an agent or a driver gives the workloads files from a secret store, which Convoy cannot read. */
   readsVault?: boolean;
-  /** The objects of the workloads' Render that are in the same namespace. */
+  /** All manifests that were rendered together with the workloads and are in the same namespace. */
   objects: readonly Unstructured[];
 }
 
@@ -63,11 +63,15 @@ export interface DeletionScope {
 export interface DeleteOptions {
   /** The object's last manifest, or the new one for `recreate`. Its markers apply in addition to the live ones. */
   manifest?: Unstructured | undefined;
-  /** The data that may need the object. Set only for a Secret with generated values. */
+  /**
+   * Where to look for data that may be inaccessible without this Secret. Set only for a Secret with generated values,
+   * such as a database password.
+   */
   uses?: SecretUses | undefined;
   /**
-   * Whether `delete-data` is on both the Secret and an object of another kind in its Render. The annotation then does
-   * not skip the check of `uses`, so the Secret is kept while any remaining data may need it.
+   * Whether the annotation `convoy.kumodo.io/delete-data` is on both the Secret and another of the Release's manifests
+   * that is not a Secret. Normally, that annotation on a Secret skips the check of `uses`. If this is true, the check
+   * still runs, so the Secret is not deleted while any remaining data may need it.
    */
   sharesDeleteData?: boolean;
   /** The manifest explicitly requests this deletion. That covers the object's own data, but not other objects. */

@@ -5,7 +5,10 @@ import { getField } from "../../base/json_fields/mod.ts";
 import type { Pattern, Step } from "./path.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 
-/** Matches the suffix after a version: `+` and the start of a digest or a commit. In a label, `_` replaces the `+`. */
+/**
+ * Matches the suffix that Flux appends to a chart's version, as in `1.2.3+0123456789ab`. It consists of `+` and the
+ * start of a digest or a commit hash. In a label, `_` replaces the `+`.
+ */
 const REVISION = /(?<=\d\.\d+\.\d+(?:-[\w.-]{1,40})?)[+_][0-9a-f]{12}(?:\.\d+)?\b/g;
 /** With `valuesFiles`, the suffix can also be the generation of the HelmChart. */
 const GENERATION = /(?<=\d\.\d+\.\d+(?:-[\w.-]{1,40})?)[+_](?:[0-9a-f]{12}(?:\.\d+)?|\d+)\b/g;
@@ -16,15 +19,21 @@ const IMMUTABLE_TEMPLATES = new Map([["batch/v1 Job", "template"], ["apps/v1 Sta
 type Same = (path: readonly Step[], live: JsonValue, desired: JsonValue) => boolean;
 
 /**
- * For an observing Release, returns a function that tells whether two values differ only because of the suffix. It also
- * ignores a different checksum, such as `checksum/config`, because the checksummed manifest has the suffix in its
- * labels. A real change of that manifest still shows as drift of its own object.
+ * Returns a function that tells whether a live and a desired value differ only because of Flux's suffix on the chart
+ * version. Returns undefined unless the Release only observes a HelmRelease that Flux still deploys.
+ *
+ * The function also accepts a different checksum, as in the annotation `checksum/config`, because the hashed ConfigMap
+ * has the suffix in its labels. A real change of that ConfigMap is still reported, as drift of the ConfigMap itself.
  */
 export function compareWithoutSuffix(release: Release, object: Unstructured): Same | undefined {
   return release.spec.observeOnly ? createComparison(release, object) : undefined;
 }
 
-/** Returns the paths at which a live object keeps the suffix after a switch, because the cluster cannot change them. */
+/**
+ * Returns the paths of the immutable fields, such as labels in a Job's Pod template, that differ only by Flux's suffix
+ * on the chart version. They keep the suffix after Convoy takes over from Flux, because the API server cannot change
+ * them.
+ */
 export function listImmutableSuffixes(release: Release, desired: Unstructured, live: Unstructured): Pattern[] {
   const field = IMMUTABLE_TEMPLATES.get(`${desired.apiVersion} ${desired.kind}`);
   const isSame = field && createComparison(release, live);

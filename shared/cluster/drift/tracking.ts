@@ -29,11 +29,15 @@ const INSTANCE_LABEL = "app.kubernetes.io/instance";
 const MANAGED_BY_LABEL = "app.kubernetes.io/managed-by";
 export const FLUX_FORCE = "kustomize.toolkit.fluxcd.io/force";
 
-/** Returns `result` with the tracking metadata of `live`. */
+/**
+ * Returns a copy of `result` in which the tracking labels and annotations are replaced with those of `live`, so that a
+ * comparison of the two objects shows no difference in them.
+ */
 export function withLiveTracking(result: Unstructured, live: Unstructured, release?: Release): Unstructured {
   const { convertedFrom, render } = release?.spec ?? {};
-  // Flux keeps `force` in the Kustomization's spec and not on the objects. If the Release has that setting, ignore the
-  // `force` annotation too.
+  // If the Release has Flux's `force` setting, treat the `force` annotation as tracking metadata, so that it is not
+  // compared. Flux keeps that setting in the Kustomization's spec, so the objects that it has applied lack the
+  // annotation.
   const isForced = convertedFrom?.force || render?.commonAnnotations?.[FLUX_FORCE] !== undefined;
   const metadata = { ...result.metadata };
   const keys = {
@@ -57,9 +61,9 @@ export function withLiveTracking(result: Unstructured, live: Unstructured, relea
 }
 
 /**
- * Returns `own` if Argo CD or Flux deployed the object for the application that a converted Release stands for, `other`
- * if it belongs to something else, and otherwise `none`. An object without tracking metadata, such as a CRD under Argo
- * CD, is `own` if that tool has written it.
+ * Says who deployed a live object, for a Release that was converted from an Argo CD or Flux object. Returns `own` if
+ * that same Argo CD or Flux object deployed it, `other` if another application or Release did, and otherwise `none`. An
+ * object without tracking metadata, such as a CRD under Argo CD, is `own` if the tool is one of its field managers.
  */
 export function findToolOwnership(live: Unstructured, release: Release): "own" | "other" | "none" {
   const { labels = {}, annotations = {}, managedFields = [] } = live.metadata;
@@ -73,8 +77,8 @@ export function findToolOwnership(live: Unstructured, release: Release): "own" |
     const own = argocd?.application ?? name;
     const id = annotations["argocd.argoproj.io/tracking-id"]?.split(":")[0];
     if (id !== undefined) return id === own ? "own" : "other";
-    // Charts also set the default tracking label, so trust it only if Argo CD has written the object. Argo CD shortens
-    // a name that is too long for a label.
+    // Helm charts also set Argo CD's default tracking label, `app.kubernetes.io/instance`, so trust that label only if
+    // Argo CD has written the object. Compare it with the Application's name cut to 63 characters, as Argo CD cuts it.
     const label = isWritten || trackingLabel !== INSTANCE_LABEL ? labels[trackingLabel] : undefined;
     if (label !== undefined) return label === own.slice(0, 63).replace(/[^a-z0-9]+$/, "") ? "own" : "other";
   } else {
@@ -95,7 +99,10 @@ function findInstanceLabel({ metadata }: Unstructured, release: Release | undefi
   return value && release.spec.render.argocd?.application.startsWith(value) ? [key] : [];
 }
 
-/** Returns the keys of the standard labels that Helm or Argo CD has overwritten, regardless of the manifest. */
+/**
+ * Returns the keys of the labels that a tool has set on a live object, whatever value the manifest has for them:
+ * `app.kubernetes.io/managed-by` for Helm, and `app.kubernetes.io/instance` for Argo CD.
+ */
 function findOverwrittenLabels({ metadata: { labels, annotations, managedFields = [] } }: Unstructured): string[] {
   const isHelm = labels?.[MANAGED_BY_LABEL] === "Helm" && annotations?.["meta.helm.sh/release-name"] !== undefined;
   const isArgo = managedFields.some((entry) =>

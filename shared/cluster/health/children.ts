@@ -32,8 +32,8 @@ export function isIndependent(object: JsonObject, { isFollowing = false }: Healt
 }
 
 /**
- * Assesses a deleted child Release whose uninstall waits until it is unpaused. It counts as suspended, like any other
- * paused child. Returns undefined for any other object.
+ * Returns the health of a child Release that is being deleted, but cannot uninstall until it is unpaused. Its health is
+ * Suspended, like that of any other paused Release. Returns undefined for any other object.
  */
 export function assessPausedDeletion(object: JsonObject): Assessment | undefined {
   if (object["apiVersion"] !== API_VERSION || object["kind"] !== "Release") return undefined;

@@ -2,7 +2,7 @@
 import { isStatusOptional } from "./expected_status.ts";
 import { matchesKind } from "./helpers.ts";
 
-/** Kinds that run to completion, for which Running is not the goal. */
+/** Matches the kinds that run to completion. For these, a phase such as Running means progressing, and not healthy. */
 export const FINITE_KIND: RegExp =
   /(?<!Cron|Scheduled|Scaled|Session|Recurring)(Job|Run|Workflow|Backup|Restore|Build)$/;
 

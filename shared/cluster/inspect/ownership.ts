@@ -1,8 +1,12 @@
 /**
- * Decides which live objects belong to a Release. A root is an inventory entry or hook whose live object has the Release's
- * owner label, or was deployed by another tool for the application that the Release observes.
- * The inventory alone proves nothing, because it also lists objects that were only observed or could not be applied.
- * Any other object must lead to a root by the UIDs of its owners, within one namespace.
+ * Decides which live objects belong to a Release. This module calls an object a "root" if it meets both conditions:
+ * - The Release lists it in its inventory of objects, or as a hook. That alone proves nothing, because the inventory
+ *   also lists objects that Convoy only observed or failed to apply.
+ * - The live object has the owner label with the Release's UID, or Argo CD or Flux has deployed it for the application
+ *   that the Release observes.
+ *
+ * Any other object, such as a Pod, belongs to the Release only if its chain of ownerReferences leads to a root. The
+ * UIDs in the chain must match, and it must stay within one namespace.
  * @module
  */
 import { goesToHub, type Release, type ReleaseInventory } from "../../api/mod.ts";
@@ -89,8 +93,8 @@ export function listOwningRoots(release: Release, roots: ReadonlyMap<string, Roo
 }
 
 /**
- * Whether the object has the Release's owner label, or Argo CD or Flux has deployed it for the application that the
- * Release observes.
+ * Whether the object has the label that marks it as deployed by this Release. If the Release only observes an
+ * application that Argo CD or Flux deploys, an object that the tool has deployed for that application counts too.
  */
 export function isOwned(object: Unstructured, release: Release): boolean {
   const owner = checkOwnership(object, release);

@@ -17,11 +17,12 @@ export interface Settings {
   /** If set, it receives `resource.exclusions`, which is otherwise only reported. */
   exclusions?: Exclusion[];
   /**
-   * If set, the conversion adds to this list the settings that Convoy drops and that affect only certain kinds.
-   * `clusters` has patterns for the server URLs of the clusters on which a setting applies.
+   * If set, the conversion appends each Argo CD setting that Convoy does not reproduce and that concerns only some
+   * kinds, such as a Lua health check. `clusters` has patterns for the server URLs of the clusters on which a setting
+   * applies.
    */
   kindDifferences?: (KindDifference & { clusters?: string[] })[];
-  /** Argo CD's sync timeout, if it has one. It is raised to a Release's default timeout if it is shorter. */
+  /** Argo CD's sync timeout, if one is configured, but at least the default timeout of a Release. */
   timeout?: string;
   /** The value of `application.instanceLabelKey`. */
   trackingLabel?: string;
@@ -57,7 +58,7 @@ export interface ApplicationContext {
   /** Reports how to copy a Secret, and returns the name of the copy. Unset if the output is not printed. */
   needSecret?: ((origin: SecretOrigin) => string) | undefined;
   settings: Settings;
-  /** The render type, such as Helm, to use in place of each Argo CD plugin, by the plugin's name. */
+  /** Maps the name of each Argo CD plugin to what Convoy renders with instead, such as Helm. */
   plugins?: ConvertSettings["plugins"];
   /** The references of all ImageUpdaters. */
   updaters?: readonly ApplicationRef[];

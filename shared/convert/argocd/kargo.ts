@@ -5,7 +5,10 @@ import { getObjectKey } from "../objects.ts";
 
 const AUTHORIZED_STAGE = "kargo.akuity.io/authorized-stage";
 
-/** If a Kargo Stage may edit the Application, returns a message on why Convoy would miss its promotions, with a fix. */
+/**
+ * Returns a warning with a fix if a Kargo Stage is authorized to edit the Application. Kargo makes such edits on the
+ * cluster and not in Git, so Convoy would not see them.
+ */
 export function describeKargoStage(application: object): string | undefined {
   const stage = getString(application, "metadata", "annotations", AUTHORIZED_STAGE);
   if (!stage) return undefined;

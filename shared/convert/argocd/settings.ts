@@ -11,8 +11,8 @@ const LUA =
 const UNKNOWN = "Convoy has no equivalent";
 const DEFAULT_TIMEOUT_SECONDS = 300;
 /**
- * The resource customizations in argocd-cm that Convoy can ignore. They affect only Argo CD's UI, its load, or a
- * comparison for which Convoy uses the kind's schema.
+ * The resource customizations in argocd-cm that Convoy can ignore. They affect only Argo CD's UI, how much work Argo CD
+ * does, or how it compares fields of a known type. Convoy takes those types from the kind's schema.
  */
 const HARMLESS_CUSTOMIZATIONS = ["actions", "ignoreResourceUpdates", "knownTypeFields", "health.lua.useOpenLibs"];
 
@@ -51,7 +51,10 @@ const OTHER_KEYS: [RegExp, string?, Impact?][] = [
   ],
 ];
 
-/** The rules for reporting the settings of argocd-cmd-params-cm. {@link OTHER_KEYS} has those for argocd-cm. */
+/**
+ * The warnings about settings in argocd-cmd-params-cm. Each entry has a pattern for `KEY=VALUE` and the warning's text.
+ * The first match decides, and an entry without a text gives no warning. {@link OTHER_KEYS} does this for argocd-cm.
+ */
 const OTHER_PARAMETERS: [RegExp, string?][] = [
   [/^applicationsetcontroller\.dryrun=true$/, "a ReleaseSet creates, updates and deletes its Releases"],
   [
@@ -65,12 +68,13 @@ const OTHER_PARAMETERS: [RegExp, string?][] = [
   [/^controller\.sync\.timeout\.seconds=[1-9]/, "it is raised to 5m, because a Release also waits for health"],
   [/^controller\.sync\.wave\.delay\.seconds=(?![0-2]$)/, "Convoy does not pause between waves"],
   [/^reposerver\.allow\.oob\.symlinks=true$/, "Convoy follows no symbolic link that leaves the repository"],
-  // Settings that match the remaining patterns are not reported. The first group has the harmless values of the keys
-  // above, and the keys that the conversion reads.
+  // Settings that match any of the remaining patterns get no warning. The next three patterns match the other, harmless
+  // values of the keys above, and the keys that are converted to Convoy's settings.
   [/^\w+\.(dryrun|enable\.(progressive\.syncs|git\.submodule)|sync\.(timeout|wave\.delay)\.seconds)=/],
   [/^reposerver\.(allow\.oob\.symlinks|include\.hidden\.directories)=/],
   [/^applicationsetcontroller\.(policy|enable\.(policy\.override|new\.git\.file\.globbing))=/],
-  // Processes that deploy nothing, and their addresses. The conversion rejects plugins, hydrators and SCM providers.
+  // Settings and addresses of the Argo CD components that deploy nothing. Settings for plugins, hydrators and SCM
+  // providers need no warning either, because an application that uses one of those already fails to convert.
   [/^(server|dexserver|commitserver|notificationscontroller|redis|otlp|log|hydrator|repo\.server|commit\.server)[.=]/],
   [/^reposerver\.plugin\.|^applicationsetcontroller\.((enable|allowed)\.)?(scm|tokenref|github)\./],
   // Where Argo CD looks for its objects, how often it compares them, and where it stores the result.
@@ -133,7 +137,8 @@ function addKindDifference(
   scope: { kinds: string[]; except?: string[]; clusters?: string[] },
 ): void {
   const key = field.path.replace(/^data\W+|"\]/g, "");
-  // All health checks share one entry to keep the list short, because it is stored in the spec of each Release.
+  // Give all Lua health checks the same message, so that they are merged into one entry of `kindDifferences`. That list
+  // must stay short, because it is stored in the spec of each Release.
   const message = `${reason === LUA ? "a health check" : key} in argocd-cm: ${reason}`;
   const same = kindDifferences?.find((one) => one.message === message && !one.clusters && !scope.clusters);
   if (same) same.kinds.push(...scope.kinds);

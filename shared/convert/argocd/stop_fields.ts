@@ -47,8 +47,9 @@ export function removeStopRules({ kind, spec }: JsonObject): void {
   if (!Array.isArray(rules)) return;
   spec[key] = rules.filter(isNeeded);
   if (!rules.some(isNeeded)) delete spec[key];
-  // Remove RespectIgnoreDifferences too. Reported differences name sync options by index, so adding it could change
-  // their messages. The option stays if the parent has other ignore rules, because those rules depend on it.
+  // If all ignore rules were removed above, also remove the sync option RespectIgnoreDifferences, which was added for
+  // them. Conversion warnings name sync options by index, so an extra option could change a warning, and with it a
+  // Release. If other ignore rules remain, keep the option, because they depend on it.
   const policy = getObject(spec, "syncPolicy");
   if (rules.length > 0 && !rules.some(isNeeded) && Array.isArray(policy.syncOptions)) {
     policy.syncOptions = policy.syncOptions.filter((option) => option !== RESPECT);

@@ -45,10 +45,11 @@ export async function readKustomization({ checkout, path, ignore }: Folder): Pro
 }
 
 /**
- * Returns the objects before variables are substituted. Each has the file that defines it.
+ * Builds a folder as a Flux Kustomization does. Returns the objects before variables are substituted, each with the
+ * file that defines it.
  * @param spec the spec of the Kustomization
- * @param isFollowed whether this is for a following root, which changes folded YAML scalars (`>`) as Flux does. An
- * import leaves them unchanged, and adds a note
+ * @param isFollowed whether Convoy follows the repository, as opposed to a one-time `convoy import`. If so, folded YAML
+ * scalars (`>`) are altered as Flux alters them. Otherwise, they stay as they are, and get a note (see folded_text.ts)
  * @throws RenderError, ConversionError
  */
 export async function buildLikeFlux(

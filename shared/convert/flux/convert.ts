@@ -125,8 +125,9 @@ export class Converter {
       getFolderSource: (folder) => this.#getFolderSource(node, conversion, folder),
     };
     const release = await (isChart ? convertHelmRelease : convertKustomization)(context);
-    // Flux does not restart a workload when its configuration changes, so an imported Release does not either. Under a
-    // following root, `convertedFrom` already turns these restarts off.
+    // Flux does not restart a workload when its ConfigMaps or Secrets change, so turn that off in a Release that
+    // `convoy import` writes. When Convoy follows the repository, the Release's `spec.convertedFrom` already turns it
+    // off.
     if (!node.cluster.isFollowed) release.render = { ...release.render as Spec, restartOnConfigChange: false };
     useFluxStatus(node, release, conversion);
     convertDeletion(node, release, conversion);
@@ -236,8 +237,8 @@ export class Converter {
         );
       }
       for (const note of node.notes) conversion.note(note);
-      // An object without a file is the root's entry point. It was copied from the cluster, so it cannot differ from
-      // Git.
+      // When Convoy follows a repository, an object without a file is an entry point, which `convoy bootstrap` has
+      // copied from the cluster. It needs no warning that the object on the cluster may differ from the one in Git.
       readInstructions(conversion.fields.at("metadata"), node.cluster.isFollowed && !node.location);
       return convert(conversion);
     }, node.cluster.label);

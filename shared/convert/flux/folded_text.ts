@@ -10,8 +10,9 @@ import type { Substituted } from "./variables.ts";
 const MAX_TEXTS = 100;
 
 /**
- * Adds a note to each object that has a folded YAML scalar (`>`) with indented lines. Flux adds a blank line before
- * those lines when Kustomize writes the scalar as YAML, but an imported Release keeps the text as it is.
+ * Adds a note to each object that has a folded YAML scalar (`>`) with indented lines, because its value will change.
+ * Flux adds a blank line before those lines when Kustomize writes the scalar as YAML. A Release that `convoy import`
+ * writes does not add that line.
  */
 export async function noteFoldedText(
   { objects, files = new Set() }: BuiltFolder,

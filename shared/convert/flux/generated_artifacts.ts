@@ -21,7 +21,8 @@ const PLACEHOLDER = /\{(\w+)\}/g;
 const expansions = new WeakMap<FluxNode, Map<string, GeneratedArtifact>>();
 
 /**
- * Returns the generator's artifacts by key. With `spec.pathPattern`, each matching folder gets its own artifacts.
+ * Returns the ExternalArtifacts that an ArtifactGenerator creates, by `ExternalArtifact NAMESPACE/NAME`. With
+ * `spec.pathPattern`, each matching folder gets its own artifacts.
  * @param findCheckout returns the files of a source. If they are not available, the pattern matches no folder.
  */
 export function listGeneratedArtifacts(

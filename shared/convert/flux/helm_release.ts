@@ -47,8 +47,8 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
   const isSuspended = installsFlux && !node.cluster.isFollowed;
   if (installsFlux) conversion.blockers.push(INSTALLS_FLUX);
   if (isSuspended) conversion.note("it installs Flux, so its Release is suspended and never deletes anything");
-  // Only an explicit setting counts. By default, an upgrade applies objects the way that the install did, which was
-  // client-side before Flux 2.8.
+  // Assume that Flux uses server-side apply only if the HelmRelease enables it explicitly. By default, an upgrade
+  // applies objects in the same way as the install did, and installs were client-side before Flux 2.8.
   if (spec.peek("upgrade.serverSideApply") === "enabled" && spec.peek("install.serverSideApply") !== false) {
     conversion.applying.serverSideApply = true;
   }
@@ -157,10 +157,14 @@ async function readChart(context: ReleaseContext): Promise<Chart> {
   return { source, ignore, name: String((source.oci as Spec | undefined)?.repository) };
 }
 
-/** Converts a chart template that has the fields of an OCIRepository, from which helm-controller creates one. */
+/**
+ * Converts a HelmRelease's `spec.chart.spec` that has the fields of an OCIRepository instead of those of a HelmChart.
+ * helm-controller creates an OCIRepository from such a spec.
+ */
 function readInlineRepository({ node, conversion, spec }: ReleaseContext): Chart {
   const template = spec.at("chart.spec");
-  // Ignore these HelmChart fields. In this form of template, the API server accepts only their default values.
+  // Ignore these two HelmChart fields. If `spec.chart.spec` describes an OCIRepository, the API server accepts only
+  // their default values.
   template.ignore("version", "reconcileStrategy");
   const { kind, spec: registry, artifact } = convertOciRepository(node, conversion, template);
   const name = conversion.addSource(kind, { ...registry, interval: registry.interval ?? spec.string("interval") });

@@ -191,8 +191,8 @@ export class FluxCluster {
   /** Set while following: returns the checkout if a source is the followed branch. No other source has one. */
   findFollowed: ((source: FluxNode) => Checkout | undefined) | undefined;
   /**
-   * Set if the Releases will only be rendered, and never deployed. They then need no identity, and read all files of
-   * the followed repository from the GitRepository with this name.
+   * Set if the Releases will only be rendered, and never deployed, as in `convoy plan --local`. They then get no
+   * ServiceAccount, and read the repository that is being converted through the GitRepository named `repository`.
    */
   offline: { repository: string } | undefined;
   /** The controllers' `--default-service-account`, by the kind that they reconcile. */
@@ -204,7 +204,10 @@ export class FluxCluster {
   readonly behavior: Behavior = {};
   /** Whether these are the objects that no entry point reaches. */
   isUnreached = false;
-  /** Whether a variable that only the cluster has gets a placeholder, instead of failing the conversion. */
+  /**
+   * What happens if the value of a `postBuild` variable is in a ConfigMap or Secret that exists only on the cluster. If
+   * true, the variable gets a made-up value. If false, the conversion of the object that needs it fails.
+   */
   inventsVariables = false;
 
   /**

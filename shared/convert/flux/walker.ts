@@ -54,8 +54,8 @@ export interface BuildMemory {
   /** The result has no `files`, and its HelmReleases have no values. */
   recall(node: FluxNode): Applied | undefined;
   /**
-   * Checks that the Kustomization may be built.
-   * @throws ConversionError if it leads to more objects than the root can store
+   * Checks, before a Kustomization is built, that it is within the size limits of the conversion.
+   * @throws ConversionError if it leads to more Releases and sources than their parent Release can store
    */
   checkBuild(node: FluxNode): void;
 }

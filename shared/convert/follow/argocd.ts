@@ -187,7 +187,8 @@ class TreeConverter {
     conversion.blockers.push(...listBlockers(entry, context));
     for (const message of listKargoStages(entry)) {
       conversion.note(message);
-      // Add no blocker to an application that is already switched, because that would stop its commits from deploying.
+      // A blocker prevents `convoy switch` from handing the application over to Convoy. Add none if the application is
+      // already handed over, because the blocker would then stop Convoy from deploying its new commits.
       if (isSwitchWanted(this.following.root.settings, getObjectKey(entry.object))) continue;
       conversion.blockers.push({ reason: "Unsupported", message });
     }

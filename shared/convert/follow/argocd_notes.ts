@@ -24,13 +24,13 @@ const OTHER_RESTRICTIONS = [
 
 const KNOWN_PROJECT_FIELDS = [
   ...OTHER_RESTRICTIONS,
-  // Restrictions in these fields are reported as blockers of a switch.
+  // A restriction in one of these fields is reported elsewhere, as a reason why `convoy switch` must not proceed.
   ...["sourceRepos", "destinations", "clusterResourceWhitelist", "namespaceResourceWhitelist", "syncWindows"],
   // These decide who may use Argo CD, and what it displays.
   ...["description", "roles", "sourceNamespaces", "orphanedResources"],
 ];
 
-/** Returns a difference for each field of an AppProject that Convoy does not know. */
+/** Returns a warning for each field in an AppProject's spec that Convoy does not know. */
 export function describeUnknownFields(project: JsonObject): string[] {
   const spec = new Fields(project).at("spec");
   return Object.keys(spec.peek() ?? {}).filter((key) => !KNOWN_PROJECT_FIELDS.includes(key) && spec.key(key).has())
@@ -38,8 +38,9 @@ export function describeUnknownFields(project: JsonObject): string[] {
 }
 
 /**
- * Returns the settings of argocd-cm that Convoy drops and that affect certain kinds on this cluster. They are not
- * filtered by kind here, because only the render shows which kinds an application has.
+ * Returns the settings of argocd-cm that Convoy does not reproduce, that concern only some kinds, and that apply to
+ * `cluster`. An example is a Lua health check. The result includes kinds that the application may not have, because its
+ * kinds are known only after it is rendered.
  */
 export function listKindDifferences(
   { settings, clusters }: ProjectContext,

@@ -19,7 +19,9 @@ import type { Following } from "./following.ts";
 /** An Application, ApplicationSet or AppProject. */
 export interface Entry extends InputObject {
   parent?: Entry | undefined;
-  /** The keys of the entries other than `parent` that also apply or generate this object. */
+  /**
+   * Any Applications or ApplicationSets besides `parent` that apply or generate this object, as `KIND NAMESPACE/NAME`.
+   */
   otherParents?: string[];
   children: Entry[];
   /** For each source that renders Argo CD's objects, by the suffix of its Release, whether it renders others too. */
@@ -48,8 +50,8 @@ export interface ArgoTree {
 const MAX_DEPTH = 32;
 const MAX_ENTRIES = 20_000;
 /**
- * The most Applications that an ApplicationSet may generate. No root can store more Releases, so a larger set fails
- * before its templates are rendered.
+ * The maximum number of Applications that an ApplicationSet may generate. The Release that follows the repository could
+ * not store more child Releases than this, so a larger set fails before its templates are rendered.
  */
 const MAX_GENERATED = 12_000;
 /**

@@ -40,7 +40,10 @@ export class ArtifactCheckout extends Checkout {
   readonly remotes: readonly string[];
   readonly url = undefined;
   readonly branch = undefined;
-  /** The builds so far, except those skipped because of {@link FolderView.mentions}. A failed build has no objects. */
+  /**
+   * Every folder that this checkout has built, with its objects. A failed build is listed without objects. A folder
+   * that was skipped because of {@link FolderView.mentions} is not listed.
+   */
   readonly builds: { path: string; settings: RenderSettings; objects: BuiltFolder["objects"] }[] = [];
   /** The absolute paths of the files that the builds have read, and of the folders whose build has failed. */
   readonly reached = new Set<string>();
@@ -97,8 +100,9 @@ export class ArtifactCheckout extends Checkout {
     view: FolderView = {},
   ): Promise<BuiltFolder> {
     await this.#countBuild();
-    // `computed` is part of the cache key, so that the build runs again once computed values are recorded. Otherwise a
-    // random value could be mistaken for one that is computed from a hidden value.
+    // Include `computed` in the cache key, so that the folder is built again after that list changes. It lists the
+    // results that templates derive from values in a Secret (see computed_values.ts), and a second build verifies them.
+    // A cached build would repeat a chart's random output, which would then be mistaken for such a result.
     const computed = this.convert.computed?.length && hasEntryValue(settings) ? this.convert.computed : null;
     const key = sha256(
       canonicalJson([
@@ -116,7 +120,8 @@ export class ArtifactCheckout extends Checkout {
         const built = await this.buildFrom(files, path, settings, context, view);
         return { result: { ...built, objects: deepFreeze(built.objects) }, bytes: stringifyJson(built.objects).length };
       } catch (cause) {
-        // A bad symlink is a fault of this folder, and must not stop the other applications.
+        // Turn an unsafe symlink into a render error of this folder, so that the other applications are still
+        // converted.
         const error = isUnsafeEntry(cause) ? createFileError("", cause.message) : cause;
         // An engine that exceeded a limit may succeed when the process is less busy.
         if (!(error instanceof RenderError) || error.cause instanceof EngineFailure) throw error;
@@ -133,7 +138,8 @@ export class ArtifactCheckout extends Checkout {
   }
 
   /**
-   * Returns the files that a build of the folder reads, up to its first error. Manifests in text form are not rendered.
+   * Returns the files that a build of the folder reads, up to its first error. To skip the rendering itself, it passes
+   * a `mentions` pattern that never matches. The folder is still rendered if a manifest file cannot be decoded as text.
    */
   async listInputs(path: string): Promise<ManifestFile[]> {
     const found: ManifestFile[] = [];

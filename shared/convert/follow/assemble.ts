@@ -33,9 +33,11 @@ export interface Assembled {
 }
 
 /**
- * Assembles the Releases and sources that a following root applies, from the outcomes of its conversion and from its
- * last Render.
- * @param isStopped asks the cluster whether an object, given as `KIND NAMESPACE/NAME`, is still stopped by a switch
+ * Builds the final list of Releases and sources for a root, which is the Release that follows an Argo CD or Flux
+ * repository and applies them as its children. It combines the results of converting this commit with the objects that
+ * the root rendered last time, which stand in for applications that now fail to convert.
+ * @param isStopped asks the cluster whether `convoy switch` still has the reconciliation of an Argo CD or Flux object
+ * turned off. The object is given as `KIND NAMESPACE/NAME`
  */
 export async function assemble(
   following: Following,
@@ -130,7 +132,10 @@ export function readOrigin(release: OutputObject): ConvertedFrom {
   return (getReleaseSpec(release).convertedFrom ?? {}) as ConvertedFrom;
 }
 
-/** Returns a stub with the kind, name and file of an Argo CD or Flux object that only the root's last Render knows. */
+/**
+ * Returns a stub with the kind, name and file of the Argo CD or Flux object `key`, which this commit's conversion has
+ * not found. The details come from `previous`, the Releases of the last conversion.
+ */
 function recallObject(previous: readonly OutputObject[], key: string): InputObject | undefined {
   const origin = previous.map(readOrigin).find((one) => formatOrigin(one) === key);
   if (!origin) return undefined;

@@ -1,6 +1,7 @@
 /**
- * Finds the Argo CD or Flux object that makes a conversion too large to store, so that only this object fails, and not
- * the whole root.
+ * Keeps the conversion of an Argo CD or Flux repository within its size limits. All converted Releases are children of
+ * one Release, the "root", which can store only so much. This module finds the Argo CD or Flux object that causes an
+ * excess, so that only that object fails to convert, and not the whole repository.
  * @module
  */
 import { Buffer } from "node:buffer";
@@ -13,17 +14,23 @@ import type { OutputObject } from "../conversion.ts";
 import { isRelease, readOrigin } from "./assemble.ts";
 
 const MIB = 2 ** 20;
-/** The hub's size limit for a request, minus room for metadata and for the placeholders of refused objects. */
+/**
+ * The size limit for a request to Convoy's API server, minus room for metadata and for the placeholder Releases that
+ * stand in for objects which fail to convert because of their size.
+ */
 const MAX_REQUEST_BYTES = 3 * MIB - 16 * 1024;
 /**
- * The size of one entry of the root's inventory, without its kind, namespace and name. It is the size in the health
- * loop's write, which is the largest write to the inventory.
+ * The bytes that each child adds to the root's ReleaseInventory, not counting its kind, namespace and name. It is the
+ * size in the request that records the children's health, because that is the largest write to the inventory.
  */
 const ENTRY_BYTES = 244;
-/** The size limits of a render, minus room for labels. */
+/** The limits on the bytes and the JSON values in all manifests that one Release renders, minus room for labels. */
 const MAX_TOTAL_BYTES = 60 * MIB;
 const MAX_TOTAL_VALUES = 1_400_000;
-/** If one child accounts for this fraction of its parent's growth, the child fails instead of the parent. */
+/**
+ * Decides which object is blamed for exceeding a limit. If one child accounts for at least this fraction of the size
+ * that its parent has added, only the child fails to convert. Otherwise, the parent fails.
+ */
 const MAIN_SHARE = 0.9;
 
 const FIX = "correct it, or divide the repository among several roots";
@@ -33,7 +40,8 @@ interface Limit {
   measure(object: OutputObject): number;
   message: string;
   /**
-   * Whether the limit applies to the root's inventory, which also lists placeholders and objects that await pruning.
+   * Whether this is the size limit of the root's ReleaseInventory. The inventory also lists placeholder Releases for
+   * objects that failed to convert, and the children that this commit removes, until they are pruned.
    */
   isInventory?: boolean;
 }
@@ -54,16 +62,20 @@ const LIMITS: readonly Limit[] = [{
   message: `the root's Releases would exceed ${formatNumber(MAX_TOTAL_VALUES)} values: ${FIX}`,
 }];
 
-/** How much an object and its descendants have added since the last Render. */
+/**
+ * How much the Releases of an Argo CD or Flux object and of its descendants have grown since the last conversion, in
+ * the unit of the exceeded `Limit`.
+ */
 interface Growth {
   amount: number;
   children: Map<string, Growth>;
 }
 
 /**
- * Chooses the objects that must fail so that the conversion fits the size limits, and returns their errors by
- * `KIND NAMESPACE/NAME`. Only objects that have grown since the last Render are chosen.
- * @param refused the objects that have failed for this reason already
+ * Chooses Argo CD or Flux objects to reject, so that the remaining Releases fit the size limits. Returns an error
+ * message for each, by `KIND NAMESPACE/NAME`. If a limit on the total size is exceeded, the choice depends on how much
+ * each object's Releases have grown since the last conversion (`previous`).
+ * @param refused the objects that an earlier call has already rejected
  */
 export function findExcess(
   objects: readonly OutputObject[],
@@ -107,8 +119,9 @@ function addGrowth(node: Growth, [key, ...below]: readonly string[], amount: num
 }
 
 /**
- * Returns the key of the deepest object in the tree that accounts for nearly all of the growth. An object that is
- * already refused is never returned, but its children are searched, because they can still grow.
+ * Returns the key of the Argo CD or Flux object to blame for an exceeded limit. That is the deepest object in the tree
+ * that accounts for nearly all of the added size (see `MAIN_SHARE`). An object in `refused` is already rejected and is
+ * never returned, but its children are searched, because they can still grow.
  */
 function findCause(node: Growth, refused: ReadonlyMap<string, string>, key?: string): string | undefined {
   const own = key !== undefined && !refused.has(key) ? key : undefined;

@@ -1,8 +1,12 @@
 /**
- * Checks the conversion of a merged commit. That conversion sees references in place of the entry point's hidden
- * values, so a template that computes with one gets a wrong result. A second conversion with the real values finds such
- * results. Nothing from the second one is passed on, not even a name, because any part of it may come from a hidden
- * value.
+ * Checks that hiding confidential values has not changed the Releases that a merged commit converts to.
+ *
+ * `convoy bootstrap` copies the top Argo CD or Flux object from the cluster, and "hides" its possibly confidential
+ * values: it moves each to a Secret, and leaves a reference such as `convoy_private_…` in its place. A template that
+ * transforms such a value, for example with `b64enc`, transforms the reference instead, and gets a wrong result.
+ *
+ * To find such results, this module converts the commit a second time, with the values from the Secret. Nothing from
+ * the second conversion is stored or shown, not even a name, because any part of it may come from a confidential value.
  * @module
  */
 import {
@@ -25,11 +29,14 @@ import { type EntryCheck, listValuesSecrets, type Root } from "./following.ts";
 type Values = Record<string, string>;
 
 /**
- * Converts a commit, and ensures that no wrong value is deployed. It compares a conversion that has references to the
- * hidden values with one that has the real values. If they differ, it stops hiding the values that the commit's files
- * contain anyway. It then holds the applications that still differ.
- * @param root if it already has a `check`, it is converted only once, and `values` is not used
- * @param values the data of the root's Secret
+ * Converts a commit, and ensures that no wrong value is deployed:
+ * 1. It converts the commit once with the references and once with the Secret's values, and compares the results.
+ * 2. If they differ, it converts again, and fills in those values that occur in the commit's files and so are not
+ *    secret.
+ * 3. It blocks the deployment of each application that still differs.
+ * @param root the Release that follows the repository. If `root.check` already has the result of these steps, the
+ * commit is converted only once, and `values` is not used
+ * @param values the data of the Secret with the hidden values
  * @throws ArtifactError, RenderError
  */
 export async function convertChecked(
@@ -66,8 +73,9 @@ export async function convertChecked(
 }
 
 /**
- * Whether a template may have computed with a reference to a hidden value. Flux's variables and the templates of an
- * ApplicationSet are evaluated outside of builds, so they always count.
+ * Whether a template may have received a reference in place of a hidden value, so that the second conversion is needed.
+ * For Helm and Kustomize, the settings of each build show that. Flux's variables and the templates of an ApplicationSet
+ * are evaluated outside of builds, so they are assumed to have received one if any value is hidden.
  */
 function mayHaveComputed({ following: { root: { settings }, report }, builds }: ConvertedRepository): boolean {
   return hasEntryValue(settings.objects) &&
@@ -75,7 +83,10 @@ function mayHaveComputed({ following: { root: { settings }, report }, builds }: 
       builds.some((build) => hasEntryValue(build.settings)));
 }
 
-/** Lists the keys of the Secret that the root refers to. @throws RenderError if one is missing */
+/**
+ * Lists the keys that the Secret with the hidden values must have, one for each reference in `root.settings`.
+ * @throws RenderError if `values` lacks one
+ */
 function listKeys(root: Root, values: Values): string[] {
   const { objects, computed = [] } = root.settings;
   const keys = [
@@ -98,21 +109,24 @@ function findWrong(
   const [own, right] = [hidden, real].map(({ objects }) => new Map(objects.map((one) => [getId(one), one])));
   const wrong = [...hidden.objects, ...real.objects.filter((one) => !own!.has(getId(one)))]
     .filter((one) => !isEquivalent(own!.get(getId(one)) ?? null, right!.get(getId(one)) ?? null, values));
-  // Skip a source that only one conversion has, because the Releases that name it already differ.
+  // Find the sources, such as GitRepositories, that exist in both conversions but differ. A source that exists in only
+  // one of them can be skipped, because the Releases that name it differ too, and so are already in `wrong`.
   const sources = wrong.filter((one) => !isRelease(one) && own!.has(getId(one)) && right!.has(getId(one)));
   const names = new Set(sources.map(({ metadata }) => metadata.name));
   const readers = hidden.objects.filter((one) =>
     isRelease(one) && listSourceNames(one).some((name) => names.has(name))
   );
   const last = previous.objects.filter(isRelease).map(readOrigin);
-  // Children that come from the outline of an earlier build have the same wrong value in both conversions, so the
-  // comparison cannot detect it. Keep holding such a child if it was held before.
+  // If a parent's folder fails to build, its children are taken from the saved result of an earlier build. They then
+  // have the same wrong value in both conversions, so the comparison cannot detect it. If such a child was blocked for
+  // a wrong value before, keep it blocked.
   const unchecked = last.filter(({ error, blockers, parents }) =>
     (error ?? blockers?.[0]?.message)?.includes(report.lacksEntryValue) &&
     parents?.some((key) => following.isRecalled(key))
   );
   const known = new Set([...report.all.keys(), ...last.map(formatOrigin)]);
-  // A new application may exist only in the conversion with real values. Its closest known parent is held instead.
+  // List the Argo CD or Flux objects to block. If a new application exists only in the conversion with the Secret's
+  // values, its name may be confidential, so block its closest ancestor that is known without those values.
   const held = [...[...wrong.filter(isRelease), ...readers].map(readOrigin), ...unchecked]
     .flatMap((origin) => [formatOrigin(origin), ...origin.parents ?? []].find((key) => known.has(key)) ?? []);
   return { held: [...new Set(held)], heldSources: sources.map(getId) };

@@ -1,7 +1,10 @@
 /**
- * Handles the values that a parent's template computes from a hidden value of the entry point, such as its base64 form.
- * The template sees only a reference, so its result is wrong. The root's Secret stores the correct result, and
- * `convert.computed` records which wrong result to replace with a reference to it.
+ * Corrects the results that templates compute from a hidden value, which is a confidential value that was moved to a
+ * Secret and replaced with a reference (see extract_entry_values.ts). For example, an app of apps may pass the base64
+ * form of a password to a child. The template encodes the reference instead of the password, so its result is wrong.
+ *
+ * The correct result is therefore stored in the Secret too. `spec.render.convert.computed` records the field and a
+ * digest of the wrong result, so that later conversions can replace that result with a reference to the correct one.
  * @module
  */
 import { type ConvertSettings, ENTRY_JSON_PREFIX, ENTRY_VALUE_FIELD } from "../../api/mod.ts";
@@ -11,13 +14,17 @@ import { sha256 } from "../../hub/mod.ts";
 
 export type ComputedField = NonNullable<ConvertSettings["computed"]>[number];
 
-/** Matches the free-form fields of a Release. Only in these does the schema accept a reference in place of any type. */
+/**
+ * Matches the fields of a Release that accept any JSON, such as Helm values. Only in these can a reference, which is a
+ * string, replace a value of another type without violating the Release's schema.
+ */
 const FREE_FORM = /\.(values|withoutParameters)\./;
 
 /**
- * Compares a `spec.render` that was converted with references (`hidden`) to one that was converted with the real values
- * (`real`). Returns the fields that differ, each with its real value.
- * @param origin the Argo CD or Flux object, as `KIND NAMESPACE/NAME`
+ * Compares two conversions of one Release's `spec.render`. `hidden` was converted with references in place of the
+ * confidential values, and `real` with the values themselves. Returns the fields that differ, each with its value in
+ * `real`.
+ * @param origin the Argo CD or Flux object that was converted, as `KIND NAMESPACE/NAME`
  * @param isSame whether a part of `hidden` equals a part of `real` once its references are resolved
  */
 export function findComputedFields(
@@ -43,7 +50,10 @@ export function findComputedFields(
   return visit(hidden, real, "", "");
 }
 
-/** Returns a `spec.render` in which each wrong result that `computed` records is replaced with a reference. */
+/**
+ * Returns a copy of a Release's `spec.render`. Each value whose field and digest are listed in `computed` is replaced
+ * with a reference to the correct value in the Secret.
+ */
 export function replaceComputedFields(
   origin: string,
   render: JsonValue,

@@ -1,6 +1,7 @@
 /**
- * Finds and replaces the "texts" of the Argo CD or Flux objects in a root's spec. A text is a string, or a part of one,
- * that such an object passes on to manifests, such as a Helm value or a Flux variable. Any text may be confidential.
+ * Finds and replaces the possibly confidential strings in the Argo CD or Flux objects that `convoy bootstrap` copies
+ * into a Release's `spec.render.convert.objects`. This module calls them "texts". A text is a string, or a part of one,
+ * that such an object passes on to manifests, such as a Helm value or a Flux variable.
  * @module
  */
 import { type ConvertSettings, ENTRY_VALUE, ENTRY_VALUE_FIELD, getEntryValueKey } from "../../api/mod.ts";
@@ -15,7 +16,10 @@ import { getObjectKey } from "../objects.ts";
 /** The fields of either tool whose content is passed on to manifests. */
 const VALUE_FIELD =
   /^(values|valuesObject|parameters|env|substitute|patches|commonAnnotations|extVars|tlas|elements|info|annotations)$/;
-/** Matches the paths within those fields that a tool or a patch interprets itself, and that must not be replaced. */
+/**
+ * Matches the paths inside a `VALUE_FIELD` that must not be replaced, because they are instructions and not data.
+ * Examples are the name of a Helm parameter, and the `op` and `path` of a JSON patch.
+ */
 const SYNTAX = new RegExp(
   [
     /\.(parameters|env|extVars|tlas|info)\.name$/,
@@ -23,7 +27,10 @@ const SYNTAX = new RegExp(
     /\.metadata\.annotations\.[^/]*\b(argoproj\.io|fluxcd\.io|convoy\.kumodo\.io|kubernetes\.io|helm\.sh)\//,
   ].map(({ source }) => source).join("|"),
 );
-/** Splits a string into texts at template expressions, which stay in the spec, and at line breaks. */
+/**
+ * Matches the parts of a string that are never replaced: template expressions such as `{{ x }}` and `${X}`, line
+ * breaks, and surrounding whitespace. Each piece between them is a separate text.
+ */
 const SEPARATOR = /(\$?\{\{.*?\}\}|\$\{[^}]*\}+|\$\$|\s*\n\s*|^\s+|\s+$)/;
 /**
  * Like {@link SEPARATOR}, for a parameter. There, Argo CD expands `$NAME`, and Helm interprets backslashes and `{a,b}`.
@@ -31,8 +38,8 @@ const SEPARATOR = /(\$?\{\{.*?\}\}|\$\{[^}]*\}+|\$\$|\s*\n\s*|^\s+|\s+$)/;
 const PARAMETER_SEPARATOR = new RegExp(`(${SEPARATOR.source.slice(1, -1)}|${/\$\w+|\\.|^\{.*\}$/.source})`);
 const EXPRESSION = /\$?\{\{.*?\}\}|\$\{[^}]*\}+/g;
 /**
- * These match the next YAML token, outside and inside of brackets, in a template whose expressions have been replaced
- * with NUL characters.
+ * Both patterns match the next YAML token in a template whose expressions have been replaced with NUL characters.
+ * `FLOW_TOKEN` is used inside `[…]` and `{…}`, and `BLOCK_TOKEN` everywhere else.
  */
 const [BLOCK_TOKEN, FLOW_TOKEN] = ["", ",\\[\\]{}"].map((ends) =>
   new RegExp(
@@ -94,8 +101,9 @@ export function listSettings(value: JsonValue): string[] {
 }
 
 /**
- * Returns the root's objects with each reference replaced by its value. A reference without a value stays.
- * @param values some or all of the data of the root's Secret
+ * Returns `settings.objects` with each reference, such as `convoy_private_…`, replaced by the text that it stands for.
+ * A reference that is missing from `values` is left as it is.
+ * @param values some or all of the data of the Secret to which the texts were moved
  */
 export function restoreTexts(settings: Objects, values: Readonly<Record<string, string>>): JsonObject[] {
   return replaceTexts(settings, (text) => text.replace(ENTRY_VALUE, (one) => values[getEntryValueKey(one)] ?? one));
@@ -105,7 +113,7 @@ export function replaceTexts({ tool, objects }: Objects, replace: Replace): Json
   return (objects as JsonObject[]).map((object) => {
     const replaceIn: Replace = (text, path, isNumber) => replace(text, getObjectKey(object) + path, isNumber);
     const fields = Object.entries(object).map(([key, value]) => {
-      // The data of Flux's ConfigMaps are variables.
+      // Treat the `data` of a Flux ConfigMap as texts too, because Flux substitutes it into manifests as variables.
       return [key, visit(value, `.${key}`, tool === "Flux" && key === "data", replaceIn)];
     });
     return Object.fromEntries(fields);
@@ -206,7 +214,8 @@ function isTyped(text: string): boolean {
 }
 
 /**
- * Replaces a number if it is long enough to be a password. Booleans and short numbers, such as replica counts, stay.
+ * Calls `replace` for a number that is long enough to be a password, and returns the replacement. Booleans and short
+ * numbers, such as replica counts, are returned unchanged.
  */
 function replaceTyped(text: string, path: string, replace: Replace): string {
   return /\d/.test(text) && text.replace(/\W/g, "").length >= MIN_SECRET_LENGTH ? replace(text, path, true) : text;

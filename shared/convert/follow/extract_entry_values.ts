@@ -1,6 +1,8 @@
 /**
- * Moves the values of an entry point that are not in Git from a root's spec to a Secret, and leaves references in their
- * place. They may be confidential, and everyone who can read Releases sees the spec.
+ * Keeps confidential values out of the spec of a "root", the Release that follows an Argo CD or Flux repository.
+ * Everyone who can read Releases sees that spec, and it has copies of objects from the cluster, such as the top
+ * Application. If a value in them, such as a Helm value, does not occur in Git, it may be confidential. This module
+ * "hides" such a value: it moves the value to a Secret, and leaves a reference such as `convoy_private_…` in its place.
  * @module
  */
 import {
@@ -26,34 +28,36 @@ import { containsText, listSettings, listTexts, replaceTexts } from "./entry_tex
 export interface Repository {
   /** Returns the `texts` that occur in at least one file of the repository. */
   findTexts(texts: readonly string[]): Promise<string[]>;
-  /** Returns the Releases and sources of a root with these settings. */
+  /** Converts the repository with these settings, and returns the resulting Releases and sources. */
   convert(settings: ConvertSettings): Promise<OutputObject[]>;
 }
 
 export interface EntryValues {
   settings: ConvertSettings;
-  /** The data of the Secret. */
+  /** The data for the Secret that stores the hidden values. */
   values: Record<string, string>;
   /**
-   * The fields whose value is not in the repository, but stays as plain text in the root's spec, because moving it to
-   * the Secret would change the converted Releases.
+   * The fields whose value may be confidential, but stays as plain text in `settings`, because moving it to the Secret
+   * would change the converted Releases.
    */
   readable: string[];
-  /** The fields whose value is not in the repository, and is hidden even though that changes the converted Releases. */
+  /** The fields whose value was moved to the Secret even though that changes the converted Releases. */
   lacking?: string[];
 }
 
 type Split = Pick<EntryValues, "settings" | "values">;
 
 /**
- * Replaces the possibly confidential values in the settings ("texts", see entry_texts.ts) with references, and returns
- * the new settings and the data for the root's Secret. A text is not hidden if the repository contains it, or if it is
- * a part of a name, a namespace, an address or another setting of an application.
- * @param live the tool's objects on the cluster
+ * Hides the possibly confidential values in `settings`, which entry_texts.ts calls "texts". Returns the settings with
+ * references in their place, and the data for the Secret.
+ *
+ * A text is not hidden if it is public anyway. That is the case if it occurs in the repository, or in an ordinary
+ * setting of an application, such as a name, a namespace or a URL.
+ * @param live the Argo CD or Flux objects on the cluster
  * @param open opens the repository. If it returns undefined, the repository is assumed to contain none of the texts
- * @param mustMatch whether a text stays readable if hiding it would change an application. A number stays readable in
- * that case even without `mustMatch`
- * @param salt makes each reference depend on its text, instead of on the field that contains it
+ * @param mustMatch if true, a text is not hidden if hiding it would change a converted Release. For numbers, that rule
+ * always applies
+ * @param salt if set, a reference's ID is derived from the salt and the text, instead of from the field with the text
  */
 export async function extractEntryValues(
   settings: ConvertSettings,
@@ -105,8 +109,8 @@ export async function extractEntryValues(
 }
 
 /**
- * Returns the settings with the references that an earlier extraction has recorded in place of their values. A value
- * that has changed since then is not replaced.
+ * Hides the same values in `settings` that an earlier call of {@link extractEntryValues} with this `salt` has hidden,
+ * as identified by `keys`. A value that has changed since then has a different key, and so is not hidden.
  */
 export function applyEntryReferences(
   settings: ConvertSettings,
@@ -140,8 +144,10 @@ function createNumberReference(id: string, text: string): string {
 }
 
 /**
- * Makes the settings with references convert to the `expected` objects, by recording the results that templates compute
- * from the hidden values. Returns undefined if the applications still differ.
+ * Checks that `settings`, in which values are hidden, still converts to the `expected` Releases and sources. If a
+ * template has computed a wrong result from a reference, it adds the correct result to `values`, lists the field in
+ * `settings.computed`, and checks again. Returns the settings and values that pass, or undefined if the check still
+ * fails.
  */
 async function matchConversion(
   { settings, values }: Split,
@@ -162,7 +168,10 @@ async function matchConversion(
   return isSame(await repository.convert(completed), expected) ? { settings: completed, values } : undefined;
 }
 
-/** Whether two parts of conversions deploy the same, once the references in both are resolved. */
+/**
+ * Whether `a` and `b`, which are converted objects or parts of them, are equal once their references are replaced with
+ * `values`. It ignores the differences that `normalize` removes.
+ */
 export function isEquivalent(a: unknown, b: unknown, values: Readonly<Record<string, string>>): boolean {
   const resolve = (value: unknown): JsonValue =>
     normalize(replaceEntryValues(value as JsonValue, (key) => values[key] ?? stringifyJson(key)));
@@ -170,8 +179,8 @@ export function isEquivalent(a: unknown, b: unknown, values: Readonly<Record<str
 }
 
 /**
- * Prepares a part of a conversion for comparison. It removes the differences that references always cause: the format
- * of patches, the use of the root's Secret, and the wording of messages.
+ * Prepares a converted object, or a part of one, for comparison. It removes the harmless differences that hiding a
+ * value causes: the formatting of patches, the `substitute` settings that read the Secret, and the wording of messages.
  */
 function normalize(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return value.map(normalize);

@@ -19,8 +19,8 @@ const application = (source: object): JsonObject =>
   ({ kind: "Application", metadata: { name: "root" }, spec: { source } }) as JsonObject;
 
 /**
- * Returns the stored object and the values of the Secret. In the object, each reference to a text is replaced with `#`,
- * and each reference to a number with 0.
+ * Runs `extractEntryValues` on `object`. Returns the object as the settings would store it, and the values that were
+ * moved to the Secret. In that object, `#` replaces each reference to a string, and 0 each reference to a number.
  */
 async function extract(object: JsonObject, tool = "ArgoCD", isReadable = true): Promise<[JsonObject, string[]]> {
   const live = [application({ targetRevision: "release-7", helm: { valuesObject: { a: "secret" } } })];

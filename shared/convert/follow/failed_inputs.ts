@@ -1,6 +1,7 @@
 /**
- * Computes a digest of the files that an Argo CD or Flux object reads, if the object cannot be converted. With that
- * digest, a commit that edits one of the files still changes the object's Release.
+ * Computes a digest of the files that an Argo CD or Flux object reads, if the object cannot be converted. The digest is
+ * stored in the object's Release. A commit that edits one of the files therefore changes the Release, and is seen to
+ * affect the application although nothing can be rendered for it.
  * @module
  */
 import { posix } from "node:path";
@@ -29,7 +30,8 @@ const TOOL_API = /^(argoproj\.io|(kustomize|helm)\.toolkit\.fluxcd\.io)\//;
 
 /**
  * Returns a digest of the object's spec, and of the files that it reads now or has read in its last successful build.
- * If no build has succeeded, the object's descendants have no Releases of their own, so their files count too.
+ * If no build has succeeded, the digest also covers the files of the Argo CD or Flux objects that those files define,
+ * such as the children of an app of apps. Those objects have no Releases yet that could record a change.
  */
 export async function digestFailedInputs(following: Following, from: InputObject): Promise<string> {
   const checkout = following.checkout as ArtifactCheckout;
@@ -67,8 +69,8 @@ async function readDeployers(file: ManifestFile): Promise<JsonObject[]> {
 }
 
 /**
- * Whether the conversion has reached the object, and so has a result for it. An object without a namespace is matched
- * by kind and name, because a build may set the namespace.
+ * Whether the conversion's report has a result for this Argo CD or Flux object. An object without a namespace is
+ * matched by kind and name, because a build may set the namespace.
  */
 function isReached({ report }: Following, object: JsonObject): boolean {
   const { namespace, name } = getNamespacedName(object);
@@ -93,7 +95,8 @@ function listArgoPaths(following: Following, spec: JsonValue): Paths {
 
 /**
  * Returns the folders and values files that a Kustomization or a HelmRelease reads.
- * @param isEntry whether the object is an entry point, which is known to read this repository
+ * @param isEntry whether the object is a Kustomization without a parent. That one is known to read this repository, so
+ * the result may include the repository's top folder
  */
 function listFluxPaths(spec: JsonValue, isEntry: boolean): Paths {
   const chart = getField(spec, "chart", "spec");
@@ -108,8 +111,8 @@ function listFluxPaths(spec: JsonValue, isEntry: boolean): Paths {
 }
 
 /**
- * Normalizes the paths. Omits the top folder (`.`), because every repository has one, so the path may refer to another
- * repository.
+ * Normalizes the paths, and drops any that is the top folder (`.`). An object that reads another repository could name
+ * that path too, and would then wrongly appear to read every file of this one.
  */
 function toInnerPaths(paths: readonly string[]): string[] {
   return paths.map(cleanPath).filter(Boolean);

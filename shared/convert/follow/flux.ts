@@ -26,8 +26,9 @@ import { Takeovers } from "./takeover.ts";
 const MAX_VARIABLE_LENGTH = 512;
 const ENTRY = `Kustomization ${FLUX_NAMESPACE}/${FLUX_NAMESPACE}`;
 /**
- * The Flux settings that Convoy drops without harm. They decide how often a failure is retried, what is cleaned up
- * after it, or how a first install goes. Every other dropped setting is reported as a difference from Flux.
+ * The HelmRelease settings that Convoy does not reproduce, but that need no warning. They affect only the retries,
+ * timeouts and cleanup after a failure, or only the first install. Any other setting that Convoy does not reproduce is
+ * reported as a difference from Flux.
  */
 const HARMLESS_SETTINGS: ReadonlySet<string> = new Set([
   "cleanupOnFail",

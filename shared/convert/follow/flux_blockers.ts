@@ -53,10 +53,12 @@ export function restrictTakeovers(following: Following, cluster: FluxCluster): v
 }
 
 /**
- * Reports the Flux objects that have a `readyExpr` on a dependency that is switched to Convoy. Flux evaluates it on the
- * stopped object, which no commit updates, so Flux can wait forever. If a commit adds such an expression, its object
- * fails to convert. An older one is only reported as a difference, so that an interrupted switch of both objects can
- * continue.
+ * Reports each Flux object whose `dependsOn` has a `readyExpr` for an object that was handed over to Convoy with
+ * `convoy switch`. Flux no longer updates that dependency, so the expression may never become true, and Flux can wait
+ * forever.
+ *
+ * If this commit adds the expression, the dependent object fails to convert. If the expression existed before, the
+ * object only gets a warning, so that the user can finish an interrupted `convoy switch` of both objects.
  */
 function reportStalledDependents(
   { report, root }: Following,

@@ -1,6 +1,7 @@
 /**
- * Reports the applications that depend on an object that a ResourceSet generates. The root has only the copy of that
- * object that `convoy bootstrap` has made, so it misses later changes.
+ * Warns about applications that depend on an object that a ResourceSet of the Flux Operator generates. Convoy does not
+ * evaluate ResourceSets. It has only the copy of the generated object that `convoy bootstrap` took from the cluster, so
+ * it misses later changes to that object.
  * @module
  */
 import { isSwitchWanted } from "../../api/mod.ts";
@@ -9,7 +10,7 @@ import { deploys, type FluxCluster, type FluxNode } from "../flux/objects.ts";
 import { findResourceSet } from "../flux/resource_sets.ts";
 import type { Following } from "./following.ts";
 
-/** The fix that lets a commit reach the application again. */
+/** The advice for a generated object whose outdated copy would keep an application from getting new versions. */
 const MOVE = "let a Kustomization apply it from Git, and run convoy bootstrap again";
 
 export function reportCopies({ report, root: { settings } }: Following, cluster: FluxCluster): void {
@@ -20,9 +21,10 @@ export function reportCopies({ report, root: { settings } }: Following, cluster:
   for (const node of [...cluster.nodes.values()].filter(deploys)) {
     const outcome = report.all.get(node.key);
     if (!outcome) continue;
-    // List the objects for which an outdated copy would stop updates. A parent is left out, because Flux keeps running
-    // it until the migration is finished. A HelmRepository and the followed branch are left out, because they select no
-    // version.
+    // List the objects that must not be outdated copies, because the application would then get no new versions: the
+    // Kustomization or HelmRelease itself, and its sources. Leave out a Kustomization that applies other Flux objects,
+    // because Flux keeps running it until the migration is finished. Also leave out a HelmRepository and the source of
+    // the branch that Convoy follows, because neither fixes a version.
     const frozen = [
       ...node.content?.hasFluxObjects ? [] : [node],
       ...listSources(node).filter((source) => source.kind !== "HelmRepository" && !cluster.findFollowed!(source)),
@@ -35,7 +37,8 @@ export function reportCopies({ report, root: { settings } }: Following, cluster:
         frozen.includes(used) ? MOVE : "run convoy bootstrap again after a commit changes it"
       }`;
       outcome.differences.push(message);
-      // Add no blocker to an application that is already switched, because that would stop its commits from deploying.
+      // A blocker prevents `convoy switch` from handing the application over to Convoy. Add none if the application is
+      // already handed over, because the blocker would then stop Convoy from deploying its new commits.
       if (frozen.includes(used) && !isSwitchWanted(settings, node.key)) {
         outcome.blockers = [...outcome.blockers ?? [], { reason: "Unsupported", message }];
       }

@@ -1,4 +1,8 @@
-/** Prevents improvements to Convoy's converter from changing what a switched application has deployed. @module */
+/**
+ * Keeps an upgrade of Convoy from changing what a Release deploys, once the Release has taken over from Flux. A newer
+ * Convoy may convert the same Flux object to a different Release spec.
+ * @module
+ */
 import type { ReleaseSpec } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
@@ -8,9 +12,10 @@ import type { Following } from "./following.ts";
 import type { Takeovers } from "./takeover.ts";
 
 /**
- * Keeps certain settings of each switched Release written as in its last spec, unless a commit has changed them. A
- * newer converter may write the same setting differently, such as an image with both a tag and a digest. That would
- * start a rollout, which can restart Pods and rerun a Job that its TTL has removed.
+ * Keeps three settings as they were in the previous spec of each Release that has taken over from Flux, unless a commit
+ * has changed them: the force annotation, the absence of a decryption key, and an image that has a digest but no tag. A
+ * newer Convoy may convert them differently, for example by adding the tag. That would start a rollout, which can
+ * restart Pods and rerun a Job that its TTL has removed.
  */
 export function keepDeployedSettings({ root, report }: Following, takeovers: Takeovers): void {
   const previous = new Map(root.previous.objects.filter(isRelease).map((one) => [one.metadata.name, one]));
@@ -23,7 +28,9 @@ export function keepDeployedSettings({ root, report }: Following, takeovers: Tak
     if (applying?.force && last.commonAnnotations?.[FLUX_FORCE] === "enabled") {
       render.commonAnnotations = { ...render.commonAnnotations, [FLUX_FORCE]: "enabled" };
     }
-    // Do not add kustomize-controller's default key. The hub may have no copy of it, and the Release has not needed it.
+    // If the Release has been deploying without a decryption Secret, do not add the one from kustomize-controller's
+    // `--sops-age-secret`. The Release has not needed it, and that Secret may not have been copied to Convoy's API
+    // server.
     const hasOwnKey = getField(from.object, "spec", "decryption", "secretRef") !== undefined;
     if (render.decryption?.secretRef && !hasOwnKey && last.decryption && !last.decryption.secretRef) {
       render.decryption = {};

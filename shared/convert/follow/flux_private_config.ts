@@ -24,10 +24,10 @@ export function hidePrivateConfigMaps(following: Following, outcome: Outcome, cl
 }
 
 /**
- * Makes the Release of a HelmRelease with `kubeConfig` read its private ConfigMaps as Secrets. Such a Release reads
- * copies in the hub, where the role `view` can read every ConfigMap. An existing Release that reads a copy as a
- * ConfigMap or as a Secret keeps doing so, because the hub has no copy of the other kind.
- * @returns the private copies that stay ConfigMaps
+ * Makes the Release for a HelmRelease with `spec.kubeConfig` read the ConfigMaps that are not in Git as Secrets. Such a
+ * Release reads its `valuesFrom` from copies in Convoy's API server, where the role `view` can read every ConfigMap. An
+ * existing Release keeps the kind that it already reads, because no copy of the other kind exists.
+ * @returns the copies that stay ConfigMaps although their originals are not in Git, as `NAMESPACE/NAME`
  */
 function hideHubCopies(
   { root, report }: Following,

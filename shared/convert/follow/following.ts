@@ -34,10 +34,14 @@ export interface Root {
   settings: ConvertSettings;
   previous: { objects: readonly OutputObject[]; outlines?: string | undefined };
   check?: EntryCheck | undefined;
-  /** The Secrets with the values of the entry point. The default is `NAME-entry-values`. */
+  /**
+   * The names of the Secrets with the values that were hidden from `settings.objects`, the Argo CD or Flux objects that
+   * are applied by hand. The default is `name` followed by `-entry-values`.
+   */
   secrets?: readonly string[];
   /**
-   * Whether the root's Releases are only for rendering. They have placeholders and no identity, so never deploy them.
+   * Whether the resulting Releases will only be rendered, as in a local plan. They must never be deployed, because they
+   * lack the Flux object's ServiceAccount, and have placeholders for variables that only the cluster has.
    */
   isOffline?: boolean;
 }
@@ -47,17 +51,22 @@ export function listValuesSecrets({ name, secrets }: Root): readonly string[] {
 }
 
 /**
- * The corrections that keep a conversion from deploying wrong values, when it has references in place of the entry
- * point's hidden values. They contain no secrets.
+ * Corrections for a conversion whose input has hidden values. Values in the top Argo CD or Flux objects can be
+ * confidential, so they are moved to a Secret and replaced with references. `convertChecked` converts the repository
+ * with the references and with the real values, and these corrections cover what differs. They contain no secrets.
  */
 export interface EntryCheck {
   /**
-   * The entries of the root's Secret that are no longer hidden. The conversion uses them instead of their references.
+   * The hidden values that the commit's files contain anyway, by their key in the Secret. The conversion uses these
+   * real values instead of the references.
    */
   revealed: Record<string, string>;
-  /** The objects that keep their last Releases, as `KIND NAMESPACE/NAME`. */
+  /**
+   * The Argo CD or Flux objects whose Releases would still be wrong with references, as `KIND NAMESPACE/NAME`. They
+   * keep their previous Releases, so that no wrong value is deployed.
+   */
   held: readonly string[];
-  /** The sources that keep their last spec, as `KIND/NAME`. */
+  /** The sources that would still be wrong with references, as `KIND/NAME`. They keep their previous spec. */
   heldSources: readonly string[];
 }
 
@@ -84,7 +93,7 @@ export class Following extends Collector {
   readonly report: Outcomes;
   /** The objects that come from outside the repository. */
   readonly external: readonly InputObject[];
-  /** The objects that the conversion has reached, by `KIND NAMESPACE/NAME`. */
+  /** The Argo CD or Flux objects that have been found in the repository so far, by `KIND NAMESPACE/NAME`. */
   readonly tree = new Map<string, ToolNode>();
   protected readonly naming: Naming;
   readonly #outlines = new Map<string, Outline>();
@@ -142,7 +151,10 @@ export class Following extends Collector {
     return (this.#earlierOutlines ??= this.#decodeOutlines()).get(getObjectKey(object));
   }
 
-  /** Whether the object's children come from the {@link Outline} of an earlier build, instead of from this commit. */
+  /**
+   * Whether the object's children are those that its last successful build found at an earlier commit, because it
+   * cannot be built at this commit.
+   */
   isRecalled(key: string): boolean {
     return this.#outlines.has(key) && this.#outlines.get(key) === this.#earlierOutlines?.get(key);
   }

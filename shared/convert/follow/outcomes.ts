@@ -36,7 +36,10 @@ export class Outcomes implements Findings {
   readonly general: string[] = [];
   readonly #notes = new Map<string, string[]>();
 
-  /** @param lacksEntryValue the message for an object that needs a value of the root's Secret */
+  /**
+   * @param lacksEntryValue the message for an object that cannot be converted correctly, because it needs a value that
+   * was hidden from the top Argo CD or Flux objects and is kept in a Secret
+   */
   constructor(readonly lacksEntryValue: string, private readonly computed: readonly ComputedField[] = []) {}
 
   addConversion(from: InputObject, conversion: Conversion): void {
@@ -62,8 +65,9 @@ export class Outcomes implements Findings {
   }
 
   /**
-   * Prevents the deployment of an object that was converted with a wrong value. It adds a blocker if the object has a
-   * Release or a ReleaseSet, and otherwise records a failure.
+   * Keeps Convoy from deploying an object that was converted with a reference in place of a hidden value that it needs.
+   * If the object has a Release or a ReleaseSet, this adds a reason for `convoy switch` to refuse it. Otherwise it
+   * records the conversion as failed.
    */
   hold(from: InputObject): void {
     const message = this.lacksEntryValue;

@@ -1,6 +1,6 @@
 /**
- * Tracks the objects that are refused because their conversion produces too much, for example through endless
- * recursion. The conversion is then repeated without them.
+ * Tracks the Argo CD or Flux objects that Convoy refuses to convert because the result would exceed its size limits,
+ * for example through endless recursion. The repository is then converted again without them.
  * @module
  */
 import { stringifyJson } from "../../base/json/mod.ts";
@@ -9,13 +9,13 @@ import { ConversionError } from "../fields.ts";
 import { getObjectKey, type InputObject } from "../objects.ts";
 
 /**
- * How many levels of a tree may build the same folder, by kind. Applications get more, because an app of apps often
- * reuses one chart at each level.
+ * How many objects in one chain of parents and children may have the same source path, by kind. Applications get more,
+ * because an app of apps often reuses one chart at each level.
  */
 const MAX_LEVELS: Record<string, number> = { Kustomization: 3, Application: 5 };
 
 export class Refusals {
-  /** By `KIND NAMESPACE/NAME`. */
+  /** The error message for each refused object, by `KIND NAMESPACE/NAME`. */
   readonly errors = new Map<string, string>();
 
   /** @throws ConversionError if the object is refused */
@@ -25,7 +25,8 @@ export class Refusals {
   }
 
   /**
-   * Like {@link check}, but also refuses a folder that applies itself recursively, before its objects multiply.
+   * Like {@link check}, but also detects endless recursion, as when a Kustomization's folder defines another
+   * Kustomization for the same folder under a new name. Call it before building the object's folder.
    * @throws ConversionError
    */
   checkBuild(from: InputObject): void {
@@ -36,7 +37,8 @@ export class Refusals {
     for (let at: InputObject | undefined = from; at; at = at.parent) if (identifyFolder(at) === folder) levels.push(at);
     if (levels.length <= max) return;
     const error = `its folder applies itself under new names, more than ${max} levels deep: correct its path`;
-    // Refuse the second level from the top. The first only points to the folder, and is not part of the recursion.
+    // `levels` lists the objects with this folder, from the innermost to the outermost. The outermost is the legitimate
+    // one that deploys the folder, so refuse the next one, with which the recursion starts.
     this.errors.set(getObjectKey(levels.at(-2)!.object), error);
     throw new ConversionError(error);
   }

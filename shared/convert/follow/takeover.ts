@@ -18,8 +18,9 @@ export class Takeovers {
   readonly #last: Map<string, ConvertedFrom> | undefined;
 
   /**
-   * @param previous the origins in the root's last Render, if there is one
-   * @param stopped the keys from {@link listReturning} whose objects are still stopped on the cluster
+   * @param previous the `spec.convertedFrom` of each Release from the previous conversion of the repository, if any
+   * @param stopped the keys from {@link listReturning} whose objects the cluster shows as still stopped by
+   * `convoy switch`
    */
   constructor(
     private readonly settings: ConvertSettings,
@@ -30,8 +31,9 @@ export class Takeovers {
   }
 
   /**
-   * Returns the `keys` of the switched objects that reappear after they were missing from the root's last Render. Argo
-   * CD may have deleted them meanwhile. Flux never does, so for Flux the list is empty.
+   * Returns those `keys` whose objects `convoy switch` has handed over to Convoy, and that are back in Git after being
+   * absent from the previous conversion. Argo CD may have deleted such an object meanwhile. Flux never does, so for
+   * Flux the list is empty.
    */
   listReturning(keys: Iterable<string>): string[] {
     const { settings } = this;
@@ -43,8 +45,8 @@ export class Takeovers {
   decide(key: string): Takeover {
     const { settings } = this;
     const time = settings.finished ? undefined : findSwitchTime(settings, key);
-    // If Argo CD has pruned a stopped Application, it recreates it as an active one. The switch of a reappearing
-    // Application therefore counts only if the cluster shows that it is still stopped.
+    // Let Convoy deploy an Application that is back in Git only if the cluster shows that `convoy switch` still has it
+    // stopped. If Argo CD pruned it while it was gone from Git, Argo CD recreates it as an active one and deploys it.
     const isLost = this.listReturning([key]).length > 0 && !this.stopped.has(key);
     const hasLapsed = isLost || this.#last?.get(key)?.lapsedSwitch === time;
     const lapsedSwitch = hasLapsed ? time : undefined;

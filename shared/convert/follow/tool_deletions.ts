@@ -1,6 +1,7 @@
 /**
  * Simulates what Argo CD or Flux deletes when its repository changes. Plans use this for the applications that the tool
- * still deploys. For those that are switched to Convoy, `decideConvertedChildren` decides, and a move deletes nothing.
+ * still deploys. For those that Convoy has taken over, `decideConvertedChildren` decides instead, and moving one to
+ * another parent deletes nothing.
  * @module
  */
 import type { ToolNode } from "../objects.ts";
@@ -10,7 +11,8 @@ export type ToolTree = ReadonlyMap<string, ToolNode>;
 
 export interface ToolDeletion {
   /**
-   * Why the tool can delete the object that defines the application. Unset if the object leaves Git but is not deleted.
+   * Why the tool may delete the Application, Kustomization or HelmRelease itself. Unset if that object is removed from
+   * Git but stays on the cluster, as when its parent does not prune.
    */
   cause: string | undefined;
   /** Whether the tool then deletes what the application has deployed. */
@@ -18,8 +20,8 @@ export interface ToolDeletion {
 }
 
 /**
- * Returns an entry for each application that the tool can delete, or that leaves Git. This includes an application that
- * moves to another parent, because the old parent may prune it first.
+ * Returns a `ToolDeletion`, by `KIND NAMESPACE/NAME`, for each application that is removed from Git or that Argo CD or
+ * Flux may delete. The latter includes one that moves to another parent, because the old parent may prune it first.
  */
 export function simulateDeletions(before: ToolTree, after: ToolTree): Map<string, ToolDeletion> {
   const findCause = (key: string): string | undefined => {

@@ -1,4 +1,4 @@
-/** Reads from a live object of Argo CD or Flux whether that tool can deploy through it. @module */
+/** Reads from a live Argo CD or Flux object, such as an Application, whether that tool still deploys it. @module */
 import { SWITCH_RECORD } from "../../api/mod.ts";
 import { type JsonObject, parseJsonObject } from "../../base/json/mod.ts";
 import { asStrings, getField, getObject, getString } from "../../base/json_fields/mod.ts";
@@ -7,11 +7,13 @@ import { STOPPED_DESTINATION } from "../argocd/destination.ts";
 import { SKIP_RECONCILE } from "../argocd/stop_fields.ts";
 
 /**
- * Whether Argo CD or Flux can deploy through one of its objects:
- * - `Active`: it can. This includes an Application with manual sync.
+ * Whether Argo CD or Flux still deploys an object such as an Application or a Kustomization:
+ * - `Active`: it does. This includes an Application with manual sync.
  * - `Suspended`: a user has turned the object off.
  * - `Stopped`: `convoy switch` has turned it off.
- * - `Detached`: a Flux object runs again, but still keeps its parent from updating its spec, as during a switch back.
+ * - `Detached`: a Flux object that `convoy switch` stopped is running again, as while it is handed back to Flux, but
+ *   still has the annotation `reconcile: disabled`. Its parent Kustomization therefore does not update its spec from
+ *   Git.
  */
 export type ToolState = "Active" | "Suspended" | "Stopped" | "Detached";
 
@@ -19,8 +21,9 @@ export function readToolState(live: KubeObject): ToolState {
   const { annotations = {}, labels = {} } = live.metadata;
   const hasRecord = SWITCH_RECORD in annotations;
   if (live.kind === "ApplicationSet") return hasRecord ? "Stopped" : "Active";
-  // The placeholder destination means `Stopped` even without the switch's annotation, because a parent's sync can write
-  // that destination again after the annotation is removed.
+  // `convoy switch` stops an Application by making its destination invalid with STOPPED_DESTINATION. That value means
+  // `Stopped` even without the command's annotation, because a sync of the parent Application can write the value again
+  // after the annotation is removed.
   if (Object.values(getObject(live, "spec", "destination")).includes(STOPPED_DESTINATION)) return "Stopped";
   const isOff = live.kind === "Application"
     ? /^(1|t|true)$/i.test(annotations[SKIP_RECONCILE] ?? "") || (hasRecord && !canSync(live))
@@ -41,7 +44,10 @@ export function listRecordedReleases(live: KubeObject): string[] {
   return asStrings(getField(parseRecord(live), "releases"));
 }
 
-/** Parses the annotation of `convoy switch`. If it is damaged, it counts as empty here, and that command reports it. */
+/**
+ * Parses the annotation that `convoy switch` puts on an object. An invalid one gives undefined instead of an error,
+ * because `convoy switch` itself reports it.
+ */
 function parseRecord({ metadata }: KubeObject): JsonObject | undefined {
   return parseJsonObject(metadata.annotations?.[SWITCH_RECORD] ?? "{}");
 }

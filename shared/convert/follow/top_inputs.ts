@@ -1,6 +1,6 @@
 /**
- * Finds the files that a failed build of a repository's top folder can read. Otherwise every commit to the repository
- * would count as a change of that application.
+ * Finds the files that an application can read if its source path is the repository's top folder and its build has
+ * failed. Without this list, the whole folder would count as its input, so every commit would seem to change it.
  * @module
  */
 import { unlessRejected } from "../../base/errors/mod.ts";

@@ -80,8 +80,10 @@ async function hasLeftObject(deps: ParentDeps, { kind, object, isMissing }: Chil
 }
 
 /**
- * Returns the parent that has removed this child but not pruned it yet, if that parent follows the same revisions as
- * `reader`. The pending prune then keeps `reader` from deploying further commits.
+ * Returns the Release that applies `object`, if it has dropped the manifest of `object` but has not pruned it yet. That
+ * parent is returned only if it gets the same revisions as `reader`, for example from the same Git branch. In that
+ * case, `reader` deploys no further commits.
+ * @param reader the Release that `object` is, or one of its Releases if `object` is a ReleaseSet
  */
 export async function findRemovingParent(
   deps: ParentDeps,

@@ -42,8 +42,9 @@ export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): Sour
 }
 
 /**
- * Whether two Releases use the same source object. It is false for Releases of different ReleaseSets that share a
- * snapshot of a GitRepository, because each set moves to its next snapshot independently.
+ * Whether two Releases use the same source object. There is one exception. A ReleaseSet points its Releases to a
+ * snapshot, which is a copy of a GitRepository fixed at one commit. If Releases of different sets share a snapshot, the
+ * result is false, because each set moves to its next snapshot independently.
  */
 export function usesSameObject(a: Release, b: Release, sources: SourceDeps): boolean {
   if (sourceKey(a) !== sourceKey(b)) return false;

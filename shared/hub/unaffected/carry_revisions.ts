@@ -39,7 +39,7 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
   const { repositories, releases } = hub;
   if (!hasUnchangedFiles(repositories, release)) return release;
   const { observeOnly } = release.spec;
-  // An observing Release records no revisions of its generators.
+  // A Release records the commits of the other Releases that generate its values, unless it has `observeOnly`.
   const generated = listGenerators(releases, release).filter(({ spec }) => spec.source.git && !observeOnly)
     .map((use) => ({ use, revision: release.status!.attemptedGenerators?.[use.metadata.name] }));
   const outdated = [...listGitInputs(release), ...generated].filter((input) => !isNewest(repositories, input));
@@ -72,8 +72,8 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
 }
 
 /**
- * Whether the Release is rolled out or only observes, and no later commit has changed its own files. A later commit may
- * still affect the Release's parent.
+ * Whether the Release has rolled out or has `observeOnly`, and no commit fetched since has changed the files that it
+ * reads. Such a commit may still change the Release's own manifest, which a parent Release applies.
  */
 export function hasUnchangedFiles(repositories: Repositories, release: Release): boolean {
   return (release.spec.observeOnly || isTrue(release, "RolloutSucceeded")) && hasHandledFiles(repositories, release);
@@ -101,22 +101,24 @@ function isApplied(release: Release): boolean {
 }
 
 /**
- * Whether the Release has observed its current spec and revision. The `Applied` condition alone does not show that,
- * because it keeps its value while a new spec briefly waits for the parent.
+ * Whether a Release with `observeOnly` has rendered its current spec and revision for comparison with the cluster. The
+ * `Applied` condition alone does not show that, because it keeps its old value while a new spec briefly waits for the
+ * parent Release that applies it.
  */
 function isObserving(release: Release): boolean {
   const { metadata, spec, status } = release;
   const { next, attemptedRevision, toolObject } = status!;
   if (!next?.observed || next.observed.generation !== metadata.generation || spec.hub) return false;
   const { Applied, InSync } = readReleaseState(release).conditions;
-  // Return false while the Release is out of sync and waits for Argo CD or Flux, so that it keeps its recorded commit.
-  // The drift loop compares that commit with the tool's, and cannot use the GitRepository instead.
+  // Return false while the Release is out of sync and waits for Argo CD or Flux to deploy. The Release is then
+  // reconciled for each commit, and records it in its status. The drift loop compares that recorded commit with the one
+  // that the tool has deployed, and cannot read it from the GitRepository instead.
   const awaitsTool = spec.convertedFrom && InSync.current?.status === "False" && !isSyncedByReport(InSync.current) &&
     toolObject?.state !== "Absent";
   return !awaitsTool && next.revision === attemptedRevision && Applied.current?.reason === "ObserveOnly";
 }
 
-/** Whether the fetched commits have changed none of the files of the applied or observed Render. */
+/** Whether the commits fetched since the Release's last render have changed none of the files that the render read. */
 export function hasSameFiles(repositories: Repositories, release: Release): boolean {
   return getRenderedSource(release)?.reads !== undefined &&
     listGitInputs(release).every((input) =>

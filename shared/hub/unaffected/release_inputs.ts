@@ -32,8 +32,8 @@ export interface GitInput {
 export const NO_REGISTRIES = { HelmRegistry: new Map(), OCIRegistry: new Map() };
 
 /**
- * Returns the revision and the files read for the last complete apply. For an observing Release, returns those of the
- * Render that it compares with its cluster.
+ * Returns the revision and the list of files from which the Release's last completely applied manifests were rendered.
+ * With `observeOnly`, nothing is applied, so it returns those of the manifests that are compared with the cluster.
  */
 export function getRenderedSource({ spec, status }: Release): ReleaseStatus["source"] {
   if (!spec.observeOnly) return status?.source;

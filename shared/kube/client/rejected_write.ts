@@ -1,8 +1,13 @@
-/** Remembers which object a server has refused to store, without changing the error. @module */
+/**
+ * Remembers which object an API server has refused to store, so that a later message can name it. The error itself is
+ * left unchanged.
+ * @module
+ */
 import { StatusError } from "./status.ts";
 
 /**
- * The status codes of an outage, a race or a deleted object. They do not mean that the server rejects what was written.
+ * The status codes that say nothing about the content of a write. They mean expired credentials (401), a deleted object
+ * (404), a conflict with another write (409), or an overload or outage.
  */
 const UNRELATED_CODES: readonly number[] = [401, 404, 409, 429, 502, 503, 504];
 

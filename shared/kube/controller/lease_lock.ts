@@ -27,7 +27,8 @@ export class LeaseLock {
   /** Expiry is measured from when a renewal was first seen locally, on the monotonic clock, to tolerate clock skew. */
   #observed = new Map<string, RoleHolder & { expiresAt: number }>();
   /**
-   * The Lease as last written, if no other candidate held a role. The next update then needs no read, as in client-go.
+   * The Lease as this process last wrote it, if it was the only holder. The next renewal can then skip reading the
+   * Lease, as client-go's leader election does.
    */
   #soleLease: Lease | undefined;
 
@@ -91,7 +92,9 @@ export class LeaseLock {
       ? await client.patch<Lease>(LEASES, { namespace, name }, { type: "json", body }, { signal })
       : await client[stored ? "update" : "create"](LEASES, lease, { signal });
     this.#observe(written);
-    // A shard does not cache the Lease. It reads it each time, to notice a new shard before it chooses its buckets.
+    // Cache the Lease only if this process is its only holder and has no claim. A claim is the share of the clusters
+    // that a replica takes when several divide them. Such a replica must read the Lease each time, to notice a new
+    // replica before it chooses its share.
     if (free.size > 0 && holders.size === free.size && !free.values().some(Boolean)) this.#soleLease = written;
     return free;
   }

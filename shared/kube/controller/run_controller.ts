@@ -59,7 +59,7 @@ export interface ControllerOptions<T extends KubeObject> {
   client?: Pick<KubeClient, "isSaturated">;
   /** Assigns a key to a queue partition. See {@link ./work_queue.ts WorkQueueOptions}. */
   partitionOf?: (key: string) => string;
-  /** Selects the keys that go before routine work. See {@link ./work_queue.ts WorkQueueOptions}. */
+  /** Selects the keys that are reconciled ahead of other queued keys. See {@link ./work_queue.ts WorkQueueOptions}. */
   hasPriority?: (key: string) => boolean;
   /** Strict limit per partition, as set by `--workers-per-cluster`. @default 2, which can grow to half the pool */
   partitionBudget?: number | undefined;

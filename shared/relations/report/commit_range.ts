@@ -11,8 +11,8 @@ import { type Application, isSet, type RelationView } from "../view.ts";
 const MAX_LISTED = 20;
 
 /**
- * The two ends of a range. For a set, each is a revision ID or a result of `formatRangeEnd`. For a Release, each is a
- * source revision.
+ * The two revisions between which commits are listed. For a Release, each is a revision of its source. For a
+ * ReleaseSet, each is the ID of one of the set's revisions, or `STEP/REVISION` from `formatRangeEnd`.
  */
 export interface RevisionRange {
   from: string;
@@ -32,7 +32,8 @@ export async function listCommits(
   const findAge = (text: string): number => {
     if (!isSet(application)) return branch.findAge(text) ?? Infinity;
     const [, step, revision = text] = /^(\d+)\/(.+)$/.exec(text) ?? [];
-    // Only promotions and pins are searched, because the step's last entry may by now be the rollback itself.
+    // Find the commit with which the step got this revision. Consider only history entries with the trigger `Promotion`
+    // or `Pin`, because the step's latest entry may be the very rollback whose commits are being listed.
     const { sources } =
       application.status?.history?.findLast((one) =>
         one.step === Number(step) && one.revision === revision && ["Promotion", "Pin"].includes(one.trigger)

@@ -169,13 +169,14 @@ export async function listApplications(scopes: ReadonlyMap<CommitScope, Applicat
     !isParent || !hasOthers || hold || state === "Failed" || !hasAppliedCommit(scope, owner as Release)
   );
   const groups = [...Map.groupBy(shown, ({ owner }) => owner)];
-  // The order matters, because only the first entry for an application is used. An application's own result must come
-  // before its result as a reader of changed values.
+  // The order matters, because only the first entry for an application is used. A Release that the commit changes
+  // directly can also be in `readers`, if it reads a changed ConfigMap or Secret. The direct result must win.
   return [...removed, ...groups.map(([owner, own]) => describeApplication(own[0]!.scope, owner, own)), ...readers];
 }
 
 /**
- * Lists the applications that the commit removes from a parent, unless they have moved or were added again.
+ * Lists the Releases and ReleaseSets whose manifests the commit removes from `parent`, the Release that applies them.
+ * It leaves out those that have moved to another parent or were added again.
  * @param stale the IDs of the objects that the parent has yet to prune
  */
 function listRemoved(scope: CommitScope, parent: Release, stale: ReadonlySet<string> | undefined): CommitApplication[] {
@@ -247,7 +248,8 @@ function describeApplication(
   const row = rows.toSorted((a, b) => rank(a) - rank(b))[0]!;
   const results = new Map(rows.filter(({ relation }) => relation !== "Supplier").map((one) => [one.application, one]));
   const getResult = (one: Application): CommitRow | undefined => isSet(one) ? row : results.get(formatApplication(one));
-  // A Release that still waits for the commit's values has had no reason to roll out, so it only looks unchanged.
+  // Report `Waiting` instead of `Unchanged` if the commit changes a ConfigMap or Secret that the Release reads, and
+  // that change is not applied yet. The Release has had no reason to roll out so far, but will have one.
   const lacksValues = !isSet(application) && row.relation === "Supplier" && EFFECTS[row.state].status === "Pending";
   const clusters = listPlacements(scope, application, getResult).map((place): CommitClusters =>
     lacksValues && place.state === "Unchanged" ? { ...place, state: "Waiting" } : place
@@ -321,7 +323,7 @@ function selectState(
   if (status === "Superseded") return has("Reverted") ? "Reverted" : "Superseded";
   if (deployedBy) return status === "Pending" ? "Waiting" : "Observed";
   if (has("Failed") && (status === "Pending" || state === "RolledBack")) return "Failed";
-  // While one cluster still has the commit, the application is not rolled back.
+  // Report `RollingBack` instead of `RolledBack` if some clusters have rolled back while another has yet to start.
   const waits = clusters.some(({ awaitsRollback }) => awaitsRollback);
   if (waits && has("RolledBack") && !has("RollbackFailed")) return "RollingBack";
   const change = (["RollbackFailed", "RollingBack", "RolledBack", "Unknown", "RollingOut"] as const).find((one) =>
@@ -357,8 +359,9 @@ function explainWaitingRollback(
 }
 
 /**
- * Returns the cause from one Release of a set, in the cases that the set's own summary does not explain: the Release
- * has rolled back by itself, its rollback has failed, or it has failed after the set's rollout succeeded.
+ * Returns an explanation taken from one of the ReleaseSet's Releases, in the three cases that the set's status does not
+ * explain: the Release alone was rolled back, its rollback has failed, or it has failed after the set's rollout
+ * succeeded.
  */
 function explainMember(scope: CommitScope, set: ReleaseSet, clusters: readonly CommitClusters[]): Cause | undefined {
   const hasSucceeded = findCondition(set.status?.conditions, "RolloutSucceeded")?.status === "True";

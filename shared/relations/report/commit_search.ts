@@ -17,8 +17,8 @@ export interface CommitSearch extends Omit<RevisionQuery, "revision"> {
 }
 
 /**
- * Returns the matching commits, newest first. It searches the application's own branch, and the branches of the
- * GitRepositories that the user may read.
+ * Returns the matching commits, newest first. It searches the Git branch that the given Release or ReleaseSet deploys,
+ * and the branches of all GitRepositories that the user may read.
  */
 export async function searchCommits(
   client: KubeClient,

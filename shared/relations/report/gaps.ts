@@ -1,7 +1,8 @@
 /**
- * Lists the *gaps* of a commit, which are the applications that lack it on some cluster. They come from the report of
- * `convoy status --revision`. A promotion or a parent's rollout can move on while a cluster still waits for a soak
- * period or an approval, or is unreachable. `convoy wait --revision` uses the gaps to keep waiting for that cluster.
+ * Lists the *gaps* of a commit, which are the Releases and ReleaseSets that have not deployed it on some cluster. They
+ * come from the report of `convoy status --revision`. `convoy wait --revision` needs them, because the rollout of a
+ * ReleaseSet or a parent Release can count as done while one cluster still waits for a soak period or an approval, or
+ * is unreachable. The command keeps waiting for that cluster.
  * @module
  */
 import { type Release, type ReleaseSet, SET_NEXT } from "../../api/mod.ts";
@@ -41,15 +42,16 @@ const MAX_GAPS = 10;
 const MAX_NAMES = 5;
 
 /**
- * The states of the report in which no cluster is waiting for the commit. `OPEN` lists the only states in which `convoy
- * wait` keeps waiting.
+ * `SETTLED` lists the states of an application or a cluster in which there is nothing left to deploy for the commit.
+ * `OPEN` lists those in which `convoy wait` keeps waiting. Any other state is a failure.
  */
 const SETTLED = ["Deployed", "Unchanged", "Observed", "Reverted", "Removed"];
 const OPEN = ["Waiting", "RollingOut"];
 
 /**
- * Returns the gaps of a ReleaseSet, or of a parent and the applications below it that Convoy deploys. For a set, it
- * returns undefined unless the revision is a recent commit.
+ * Returns the applications that have yet to deploy the revision on some cluster. `root` is either a ReleaseSet, or a
+ * Release that applies other Releases and sets, in which case its descendants that Convoy deploys are checked too. For
+ * a ReleaseSet, it returns undefined unless the revision is among the commits that the GitRepository still lists.
  * @throws StatusError if the client may not read one of these applications
  */
 export async function readCommitGaps(
@@ -110,8 +112,8 @@ function toGap(scope: CommitScope, report: CommitApplication): CommitGap | undef
 }
 
 /**
- * Whether a parent has yet to apply the commit, and so may still change the application's manifest. That change could
- * end a pause or a pin.
+ * Whether a Release that applies other Releases and sets has yet to apply the commit, and so may still change this
+ * application's manifest. The new manifest could unpause the application, or remove a pin to an older version.
  */
 function awaitsManifest(scope: CommitScope, application: Application): boolean {
   return scope.view.listParents().some((parent) =>
@@ -121,8 +123,8 @@ function awaitsManifest(scope: CommitScope, application: Application): boolean {
 }
 
 /**
- * Returns a message if a paused GitRepository of the application lacks the commit. The commit is then known only
- * because another GitRepository for the same branch has fetched it.
+ * Returns a message if the application's GitRepository is paused and has not fetched the commit. Convoy can still know
+ * of the commit, because another GitRepository for the same branch may have fetched it.
  */
 function findPausedSource(scope: CommitScope, application: Application): string | undefined {
   const repositories = isSet(application)
@@ -133,7 +135,10 @@ function findPausedSource(scope: CommitScope, application: Application): string 
   return name && `GitRepository ${name} is paused; run "convoy unpause gitrepo/${name} -n ${namespace}"`;
 }
 
-/** Returns the pause or the pin that keeps the commit from a cluster, with the command that ends it. */
+/**
+ * Returns a message if the commit cannot reach a cluster because a Release or ReleaseSet is paused, or is pinned to an
+ * older version. The message includes the command that lifts the pause or the pin.
+ */
 function findHold(
   scope: CommitScope,
   application: Application,
@@ -168,8 +173,8 @@ function findHold(
 }
 
 /**
- * Whether the commit is expected to change this Release of the set. Until the Release's step has passed, the commit may
- * still turn out to leave it unchanged.
+ * Whether the commit is expected to change this Release of the set. It is only an estimate until the commit has
+ * completed the set's step for this Release, and may turn out to leave the Release unchanged.
  */
 function isDue(scope: CommitScope, set: ReleaseSet, member: Release): boolean {
   const { name, annotations } = member.metadata;

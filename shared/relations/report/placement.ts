@@ -44,8 +44,9 @@ const MAX_NAMES = 10;
 type Place = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince">;
 
 /**
- * Returns the state of the commit on the application's clusters.
- * @param getResult returns the commit's result in the set, or in a Release that gets the commit without a set's steps
+ * Returns the state of the commit on each of the application's clusters, such as `Deployed` or `Waiting`.
+ * @param getResult returns the commit's overall result for a ReleaseSet, or for a Release that gets commits directly
+ * instead of through the steps of a set
  */
 export function listPlacements(
   scope: CommitScope,
@@ -111,8 +112,8 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   const { branch } = scope.changes!;
   const last = history.at(-1);
   const entry = attempt && findAttemptEntry(history, attempt);
-  // If a commit only changes values that the set reads, the set's commit log does not name it. The set's result for
-  // that commit is then the result of its newest revision.
+  // Handle a commit that only changes a ConfigMap or Secret from which the set reads values. The set does not read the
+  // branch itself, so its status never names the commit. Use the outcome of the set's newest revision instead.
   const isSupplied = ofSet?.state === "Succeeded" && passed?.result === "Pending" && !passed.attempt &&
     scope.listSources(set!).length === 0;
   if (isSupplied && listSteps(set!)[step! - 1]?.revision === set!.status?.revision) {
@@ -133,8 +134,8 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   if (carrier.result === "Failed" || carrier.result === "Invalid") return { state: "Failed", since: entry?.startedAt };
   if (carrier.result === "Pending") {
     if (attempt?.results[0] !== "Progressing") {
-      // The cluster can have the commit anyway, because a pin can select a Render whose own rollout was replaced before
-      // it had a result.
+      // The cluster can run the commit even though no rollout is recorded as deploying it. That happens if its rollout
+      // was replaced before it finished, and a user later pinned the Release to those manifests.
       if (!presence?.hasCommit) return { state: readWithoutRollout(release, result, passed) };
       const state = last!.result === "Succeeded" ? "Deployed" : isFailedResult(last!.result) ? "Failed" : "RollingOut";
       return { state, since: last!.finishedAt ?? last!.startedAt };
@@ -143,7 +144,8 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
     return { state: "RollingOut", since: entry?.startedAt, laterCommit };
   }
   const succeeded = findRenderAttempt(release, history.findLast(({ result }) => result === "Succeeded")?.renderRef);
-  // A revision that leaves a set's Release unchanged adds nothing to its commit log, so the step is checked too.
+  // Find the newest commit that the cluster runs. Check the set's step as well as the Release's last successful
+  // rollout, because a Release records nothing for a revision of its set that leaves it unchanged.
   const isStepDone = passed?.result === "Succeeded" && listSteps(set!)[step! - 1]?.passed;
   const running = Math.min(
     findNewestAge(branch, succeeded?.first ?? []),
@@ -170,7 +172,10 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   return { state: "Deployed", since: entry?.finishedAt ?? rfc3339(readStartTime(attempt)), laterCommit, laterSince };
 }
 
-/** Returns when the first successful rollout with a commit finished, unless that commit needed no rollout. */
+/**
+ * Returns when the Release first finished a successful rollout that includes the commit at position `age` of the
+ * branch, where 0 is the newest. Returns undefined if there is none, or if the commit needed no rollout.
+ */
 function findArrival({ changes }: CommitScope, release: Release, age: number): string | undefined {
   const { branch } = changes!;
   const attempt = listAttempts(release).find((one) =>
@@ -178,12 +183,15 @@ function findArrival({ changes }: CommitScope, release: Release, age: number): s
   );
   if (!attempt?.id || findNewestAge(branch, attempt.first) > age) return undefined;
   const time = findAttemptEntry(release.status?.history, attempt)?.finishedAt ?? rfc3339(readStartTime(attempt));
-  // A rollout that finished before the commit was fetched does not count. That happens if the commit is a revert, and
-  // reuses the rollout of an earlier rollback.
+  // Ignore a rollout that finished before the commit was fetched. That happens if a user first rolled back and then
+  // reverted in Git: the revert renders what the rollback has already deployed, so it gets no rollout of its own.
   return Date.parse(time) < Date.parse(branch.commits[age]!.fetchedAt) ? undefined : time;
 }
 
-/** Whether a pin of the Release, of its step or of its parent selects a version from before the commit. */
+/**
+ * Whether a user has pinned a version from before the commit. The pin can be on the Release, on the step of its
+ * ReleaseSet, or on the parent Release that applies its manifest.
+ */
 function isRollbackRequested(scope: CommitScope, release: Release): boolean {
   const pin = activePin(release, scope.now);
   if (pin) {

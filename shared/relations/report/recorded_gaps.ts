@@ -1,6 +1,7 @@
 /**
- * Finds the clusters that lack a revision, using only the status of the application. This replaces the commit report
- * (gaps.ts) for a chart version or a digest, which has no report, and for users who may not read what a report needs.
+ * Finds the clusters that lack a revision, using only the status of a Release or ReleaseSet. It is the fallback for
+ * gaps.ts, which needs the report of a commit. No such report exists for a chart version or an OCI digest, or for a
+ * user who may not read all the objects that it is built from.
  * @module
  */
 import {
@@ -34,20 +35,24 @@ export interface CommitGap {
   /** As in `Release default/web`. */
   application: string;
   /**
-   * `Held` means that the gap lasts until a user ends a pause or a pin. It is read from a status, which can be
-   * outdated.
+   * `Held` means that the cluster will not get the revision until a user unpauses or unpins the application. The state
+   * is read from the application's status, which can be outdated.
    */
   state: "Waiting" | "Held" | "Failed";
   /** Names the application and the clusters. */
   summary: string;
   cause: string;
-  /** The first step at which the commit needs an approval, and the CLI flags that select the step before it. */
+  /**
+   * The first step of the ReleaseSet at which the commit needs an approval. `earlierStepFlags` selects the step before
+   * it, such as `--step staging`, for suggesting a `convoy wait` that needs no approval. It is unset for the first
+   * step.
+   */
   approval?: { step: string; earlierStepFlags: string | undefined } | undefined;
 }
 
 /**
- * Returns where a set has yet to deploy a revision. If the set does not list that revision, its newest one is used
- * instead.
+ * Returns the first step or cluster that has yet to get a revision of the ReleaseSet, as a list with at most one entry.
+ * If the set's status does not list `revision`, the set's newest revision is checked instead.
  */
 export async function readRecordedGaps(
   client: KubeClient,
@@ -63,8 +68,10 @@ export async function readRecordedGaps(
 }
 
 /**
- * Returns where an application has yet to deploy a revision that has no commit report. An application is known to await
- * the revision only if its own status names it, or if it is a set that has yet to read the root's source.
+ * Returns where a Release or ReleaseSet has yet to deploy a revision for which no commit report exists, such as a chart
+ * version. It returns undefined unless the application's status names the revision, or the application is a ReleaseSet
+ * that shares a GitRepository with `root` and has not read the revision yet.
+ * @param root the Release that applies the application, directly or through other Releases
  */
 export function findUnreportedGap(
   view: RelationView,
@@ -76,7 +83,8 @@ export function findUnreportedGap(
   if (isSet(application)) {
     const [awaited] = findRevisions(application, revision);
     if (awaited) return findRecordedGap(application, awaited, view.listMembers(application));
-    // The root can read a commit before its sets do.
+    // The set's status does not name the revision. Check whether the set has yet to read it, because `root` can read a
+    // commit before the ReleaseSets that it applies do.
     const { namespace, name } = getSourceRef(root);
     const isBehind = !application.spec.suspend && root.spec.source.git &&
       listReadSources(application).some((source) =>

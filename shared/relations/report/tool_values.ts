@@ -1,4 +1,8 @@
-/** Finds the Releases that a commit changes through a ConfigMap or Secret that another tool applies. @module */
+/**
+ * Finds the Releases that a commit changes indirectly, because they read values from a ConfigMap or Secret that Argo CD
+ * or Flux still applies. The *supplier* is the Release that renders that object and compares it with the cluster.
+ * @module
+ */
 import { type ChangedValues, type HistoryEntry, isFailedResult, isRollback } from "../../api/history/mod.ts";
 import { clusterKey, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
 import {
@@ -26,15 +30,15 @@ interface Change extends ChangedValues {
   supplier: Release;
   /** The next commit that changes the same ConfigMap or Secret, if any. */
   later: { age: number; since: number } | undefined;
-  /** Whether the live ConfigMap or Secret matches the supplier's current Render. */
+  /** Whether the live ConfigMap or Secret matches the manifest that `supplier` has last rendered. */
   isApplied: boolean;
-  /** Whether the ConfigMap or Secret was removed from the supplier's Render. */
+  /** Whether `supplier` no longer renders the ConfigMap or Secret. */
   isRemoved: boolean;
 }
 
 /**
- * The commit's result in a Release that reads the values. If `message` is unset, the delay is in that Release, and the
- * cause is taken from its state.
+ * The commit's result in a Release that reads the changed ConfigMap or Secret. `message` is unset if that Release
+ * itself holds up the rollout. The caller then takes the message from the Release's status.
  */
 type Result = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince"> & { message?: string };
 
@@ -54,8 +58,8 @@ export async function listValueReaders(
     const own = changes.filter(({ supplier, reference }) =>
       supplier !== reader && clusterKey(supplier) === clusterKey(reader) && references.includes(reference)
     );
-    // If a ConfigMap or Secret has moved to another supplier, it also appears as removed from the former supplier. Skip
-    // that removal.
+    // Skip the removal of a ConfigMap or Secret if another Release now renders it. The object has only moved, although
+    // it also appears as removed from the Release that rendered it before.
     const change = own.find(({ reference, isRemoved }) =>
       !isRemoved || own.every((one) => one.reference !== reference || one.isRemoved)
     );
@@ -96,7 +100,8 @@ async function listChanges(scope: CommitScope, supplier: Release): Promise<Chang
         age: findNewestAge(branch, first),
       }))
     );
-    // A removed object stays in the inventory until it is deleted.
+    // An object without a monitored entry was removed from Git. That removal is applied once the object is gone from
+    // the ReleaseInventory too, which lists it until it is deleted from the cluster.
     const isApplied = entry
       ? entry.drift?.checkedRenderRef === entry.renderRef && !hasDrifted(entry)
       : !inventory?.inventory?.some(isSame);
@@ -124,7 +129,8 @@ function readResult(scope: CommitScope, reader: Release, change: Change): Result
   }
   if (!isApplied && !(later && own)) {
     const tool = TOOL_NAMES[supplier.spec.convertedFrom!.tool];
-    // The live object was compared with the later commit, which does not show whether this commit had been applied.
+    // Do not report this commit as waiting if a later one has changed the same ConfigMap or Secret. The live object is
+    // compared only with the later version, so a mismatch does not show whether this commit was ever applied.
     if (later) {
       return {
         state: "Observed",

@@ -69,8 +69,8 @@ export function findCarrier(scope: CommitScope, application: Application, step =
 }
 
 /**
- * Returns the age of the last commit that changes the application, among this commit and earlier ones. An age is a
- * position in the branch, where 0 is the newest commit.
+ * Returns the age of the scope's commit if it changes the application, and otherwise that of the nearest earlier commit
+ * that does. An age is a position in the branch, where 0 is the newest commit.
  */
 export function findChangeAge(scope: CommitScope, application: Application): number {
   return scope.changes!.branch.findAge(scope.locate(application).changedBy?.revision) ?? scope.age!;

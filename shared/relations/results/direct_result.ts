@@ -34,7 +34,8 @@ export function readDirectResult(
     ? changes!.findReadAge(followed) > age!
     : scope.listInputs(followed).some(({ applied }) => !scope.isIn(applied));
   const broken = parent && lacksCommit && awaitsParent(followed, parent) && findParentFault(scope, parent, () => false);
-  // The parent's fault is reported first, because the child's condition can be older than the parent's.
+  // If the child waits for a parent Release that cannot render the commit, report the parent's error. The child's own
+  // condition may have been written before that error.
   if (broken) return { ...broken, state: "Degraded" };
   if (isSet(application)) {
     return isReplaced && application.spec.strategy.commits !== "Follow" ? readSet(scope, application, step) : undefined;
@@ -50,8 +51,8 @@ export function readDirectResult(
 }
 
 /**
- * Whether the parent has yet to record which of several new commits changed which child. Until it has, a child's result
- * can belong to an earlier commit.
+ * Whether `parent`, a Release that applies other Releases and sets, has yet to record which of several new commits
+ * changed which of them. Until it has, the status of such a child may describe an earlier commit.
  */
 function isSeparating({ changes, age }: CommitScope, parent: Release): boolean {
   const { reason } = readReleaseState(parent).conditions.Applied.current ?? {};

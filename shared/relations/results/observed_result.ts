@@ -1,7 +1,7 @@
 /**
- * Reads the result of a commit in an application that another tool deploys. Convoy is responsible only for converting
- * and rendering it, so the result does not wait for the other tool. It does wait while a switch has left the
- * application with no tool that deploys it.
+ * Reads the result of a commit for a Release that mirrors an application which Argo CD or Flux deploys. The commit
+ * succeeds once Convoy has converted and rendered it, without waiting for that tool. It stays pending, however, while
+ * `convoy switch` has stopped the tool and Convoy has not taken over, because nothing deploys the application then.
  * @module
  */
 import type { Attempt } from "../../api/history/mod.ts";
@@ -35,21 +35,22 @@ export function readObservedResult(scope: CommitScope, stored: Release): CommitR
     return result;
   }
   const message = `${formatApplication(release)}: ${describeDeployer(release)}`;
-  // Do not wait if no switch is running and none needs attention, because no command would end the wait.
+  // Wait only if `convoy switch` is running, or was interrupted and must be continued or undone. Otherwise the object
+  // was stopped on purpose by `convoy switch --finish`, and the wait would never end.
   if (!deployer.isSwitching && !deployer.needsAttention) return { state: "Unrelated", message };
   const tool = getToolName(release);
   const description = `Neither ${tool} nor Convoy deploys an application until its switch is completed or undone`;
   return { state: "Waiting", message, hold: { reason: NO_DEPLOYER, description } };
 }
 
-/** Whether the commit had reached the cluster before a switch left the application with no tool that deploys it. */
+/** Whether the commit had reached the cluster before `convoy switch` stopped Argo CD or Flux for this application. */
 function wasDeployed(scope: CommitScope, release: Release): boolean {
   const { toolObject, next, history } = release.status!;
   const last = history?.at(-1);
   if (scope.isIn(toolObject!.revision) || (last?.result === "Succeeded" && scope.isIn(last.revision))) return true;
-  // Live objects that match the Render are evidence only if the Render is from before the other tool was stopped,
-  // because the comparison overlooks objects that a later commit removes. A Render that Convoy deployed before the
-  // Release began to observe also counts.
+  // Also accept live objects that match the rendered manifests as proof, but only if those manifests were rendered
+  // before Argo CD or Flux was stopped, or were deployed by Convoy itself. A match with newer manifests proves nothing:
+  // if the commit only removes an object, the remaining objects match although nothing has deleted it.
   const isOld = next !== undefined && scope.isIn(next.revision) &&
     (!next.changedBy || next.time < toolObject!.since ||
       (last?.result === "Succeeded" && last.renderRef === next.renderRef));

@@ -105,7 +105,7 @@ function describeUnpruned(scope: CommitScope, parent: Release, stale: ReadonlySe
   if (!unpruned || (parent.status!.isPruning && kept.some(isChildId))) {
     return { ...describeWait(parent), state: "RollingOut" };
   }
-  // Use the same text as the warning about unpruned objects, so that `convoy wait` prints the message only once.
+  // Use the same text as `describeUnpruned` in verdicts/warnings.ts, so that `convoy wait` prints it only once.
   const message = `${formatApplication(parent)}: ${unpruned}`;
   return kept.some(isChildId) ? { ...describeWait(parent), state: "Held", message } : undefined;
 }

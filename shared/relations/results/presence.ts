@@ -1,4 +1,8 @@
-/** Looks up whether a Release's cluster has a commit. Steps, pins, pauses and freezes have no part in the answer. @module */
+/**
+ * Looks up whether a Release's cluster runs a commit. It uses only the rollouts that have happened, and not what is
+ * requested or blocked, for example by a pin or a pause.
+ * @module
+ */
 import {
   abbreviateRender,
   type Attempt,
@@ -18,24 +22,25 @@ import { findChangeAge, listAttemptsWith } from "./carrier.ts";
 
 export interface Presence {
   /**
-   * Whether the Render of the last rollout contains the commit. It is undefined for a rollout by Convoy 0.5.0, which
-   * did not record this.
+   * Whether the manifests of the Release's last rollout include the commit. It can be undefined for a rollout by Convoy
+   * 0.5.0, which did not record this.
    */
   hasCommit: boolean | undefined;
   /**
-   * The state of the commit on the cluster, or undefined if it is fully deployed. Until the rollouts that add or remove
-   * the commit finish, the cluster can have a mix of old and new objects.
+   * The state of the commit on the cluster, or undefined if it is fully deployed. `RollingOut`, `Failed`, `RollingBack`
+   * and `RollbackFailed` mean that no rollout has succeeded since the commit was added or rolled back, so the cluster
+   * can have a mix of old and new objects.
    */
   state: Exclude<Placement, "Deployed" | "Waiting" | "Reverted" | "Unchanged" | "Stopped" | "Observed"> | undefined;
-  /** When the first of the rollouts that add or remove the commit started. */
+  /** When `hasCommit` got its current value: the start of the rollout that brought the commit or rolled it back. */
   since?: string | undefined;
 }
 
 type Contains = (entry: HistoryEntry) => boolean | undefined;
 
 /**
- * Returns whether the Release's cluster has the commit, which must be a recent one. For a commit that does not change
- * the Release, it returns the answer for the last commit that does.
+ * Returns whether the Release's cluster runs the scope's commit, which must be listed in the scope's branch. For a
+ * commit that does not change the Release, it returns the answer for the nearest earlier commit that does.
  */
 export function findPresence(scope: CommitScope, release: Release): Presence {
   const rows = listRollouts(scope, release);
@@ -44,8 +49,9 @@ export function findPresence(scope: CommitScope, release: Release): Presence {
     const render = abbreviateRender(entry.renderRef);
     if (renders.has(render)) return true;
     if (rows.length === 0 || findRenderAttempt(release, entry.renderRef)) return false;
-    // Convoy 0.5.0 did not record the Render of an attempt, and the history may no longer have the rollout that would
-    // show it. The start time and the revision decide instead.
+    // It is unknown which commit this history entry deployed, because Convoy 0.5.0 did not link commits to rendered
+    // manifests. Assume that it has the commit if its revision includes it, or if it is not a rollback and started no
+    // earlier than the commit's first rollout.
     const isLater = !isRollback(entry) && Date.parse(entry.startedAt) >= readStartTime(rows[0]!);
     if (isLater || scope.isIn(entry.revision)) return true;
     return renders.has(undefined) ? undefined : false;
@@ -70,15 +76,15 @@ export function readPresence(release: Release, contains: Contains): Presence {
   return { hasCommit, state: hasFailed ? "RollbackFailed" : "RollingBack", since };
 }
 
-/** Whether a Render of the Release is known to lack the commit. */
+/** Whether the stored manifests that `renderRef` names are known not to include the commit. */
 export function lacksCommit(scope: CommitScope, release: Release, renderRef: string): boolean {
   const renders = listRollouts(scope, release).map((row) => findAttemptRender(release, row));
   return !renders.includes(undefined) && !renders.includes(abbreviateRender(renderRef));
 }
 
 /**
- * Whether a rollback removed the commit from the cluster before a later commit reverted it. The commit then stays
- * rolled back, even though the cluster goes on to later commits.
+ * Whether a rollback removed the commit from the cluster, and a later commit then reverted it in Git. The commit is
+ * then still reported as rolled back, even after the cluster has deployed commits that descend from it.
  */
 export function wasRolledBackAndReverted(scope: CommitScope, release: Release): boolean {
   const { branch } = scope.changes!;
@@ -95,7 +101,7 @@ export function wasRolledBackAndReverted(scope: CommitScope, release: Release): 
   });
 }
 
-/** Lists the rollouts whose Render contains the commit. */
+/** Lists the Release's rollouts whose manifests include the commit. */
 function listRollouts(scope: CommitScope, release: Release): Attempt[] {
   return listAttemptsWith(scope, release, findChangeAge(scope, release)).filter(({ id }) => id);
 }

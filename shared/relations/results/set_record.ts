@@ -82,7 +82,8 @@ function readPassage(scope: CommitScope, set: ReleaseSet, goal: number | undefin
 }
 
 /**
- * Returns the result of the first cluster that no longer has the commit, among the steps that the commit has passed.
+ * Returns the commit's result on a cluster that had deployed it and has since been rolled back, if there is one. Only
+ * the clusters of the steps in `carriers`, which the commit has completed, are checked.
  */
 function findRemoval(scope: CommitScope, set: ReleaseSet, carriers: readonly Carrier[]): CommitResult | undefined {
   const removals = scope.view.listMembers(set).flatMap((member) => {
@@ -169,12 +170,13 @@ export function findMemberCarrier(scope: CommitScope, member: Release, set: Rele
     one && findNewestAge(scope.changes!.branch, one.first)
   );
   if (first !== undefined && first >= limit!) return own;
-  // Also check whether the commit changes this Release's files. The set's record of a cluster covers all items on that
-  // cluster, and the set may not have read this Release's files when the revision passed.
+  // Decide whether the set's revision left this Release unchanged. The set's status alone is not enough, so also check
+  // whether the commit changes the Release's files. The status has one record for all Releases on a cluster, and the
+  // set may not have read this Release's files when the revision completed its step.
   const age = findChangeAge(scope, set);
   const isTouched = touchesFiles(scope, member, age);
-  // If the commit changes these files after another commit did, and still has no revision of its own, it has restored
-  // their earlier content.
+  // Detect a commit that restores the Release's files. If an earlier commit changed them, this one changes them again,
+  // and the set has still created no newer revision, they must be back at their original content.
   const isRestored = isTouched && age < limit! && hasCurrentSteps(set) &&
     scope.changes!.branch.commits.keys().take(limit!).drop(age + 1).some((one) => touchesFiles(scope, member, one));
   const isLeft = (!isTouched && hasPassed(set, member, passed.attempt!)) ||
@@ -188,8 +190,9 @@ export function touchesFiles({ changes }: CommitScope, { spec, status }: Release
 }
 
 /**
- * Whether the attempt's revision has passed on the Release's cluster. The set keeps only `MAX_PASSES` entries for each
- * cluster, so once that list is full, a revision older than all of them counts as passed.
+ * Whether the set's revision in `attempt` has completed its step on the Release's cluster. The set records only the
+ * last `MAX_PASSES` such entries for each cluster. Once that list is full, any older revision is assumed to have done
+ * so.
  */
 function hasPassed(set: ReleaseSet, member: Release, attempt: Attempt): boolean {
   const { passed = [] } = findRecord(set, member.spec.cluster.name) ?? {};
@@ -199,16 +202,17 @@ function hasPassed(set: ReleaseSet, member: Release, attempt: Attempt): boolean 
 }
 
 /**
- * Returns the age of the commit in the revision that the Release's step deploys, or Infinity if the Release has not
- * rolled out that revision.
+ * Returns the position in the branch (0 is the newest) of the commit that the set deploys in this Release's step.
+ * Returns Infinity if the Release has not rolled out that step's revision.
  */
 export function findStepAge(scope: CommitScope, member: Release, set: ReleaseSet): number {
   const { revision, outdated } = listSteps(set)[(findReleaseStep(set, member) ?? getFinalStep(set)) - 1] ?? {};
   const awaited = parseStepRevision(member.metadata.annotations?.[SET_NEXT])?.revision;
-  // The status lists only the first few outdated Releases, so the annotation is checked too. It names the revision that
-  // the Release awaits, which is newer than the step's if a newer one is coming.
+  // The Release is outdated if the step's status lists it, or if its SET_NEXT annotation says that it still waits for
+  // the step's revision. Both are checked, because the status lists only the first few outdated Releases. An annotation
+  // that names a newer revision does not make the Release outdated.
   const isOutdated = outdated?.releases.includes(member.metadata.name) || awaited === revision;
-  // A step passes without a Release that has left the set.
+  // A step completes without updating a Release whose cluster or item the set no longer selects.
   const hasLeft = set.status?.unmatched?.releases.includes(member.metadata.name);
   if (isOutdated || hasLeft || !isReachedBySet(member) || !hasRolledOut(readReleaseState(member))) return Infinity;
   return findNewestAge(scope.changes!.branch, findRevisionAttempt(set, revision)?.first ?? []);

@@ -1,4 +1,8 @@
-/** Delays the success of a commit until the Pods that its rollout has started have stayed up. @module */
+/**
+ * Delays reporting a commit as successful until the Pods that its rollout started have run for `POD_SETTLE_MS` without
+ * crashing or losing readiness.
+ * @module
+ */
 import { findAttemptEntry } from "../../api/history/mod.ts";
 import { POD_SETTLE_MS } from "../../api/state/mod.ts";
 import type { CommitScope } from "../scope.ts";
@@ -11,9 +15,9 @@ export function describeSettling({ metadata }: Application): string {
 }
 
 /**
- * Turns a successful result into `Settling` while the Release's new Pods have yet to stay up. Only the commit's own
- * rollout counts, so that frequent commits cannot prolong the wait. The result of a set is returned unchanged, because
- * its steps already wait for the Pods.
+ * Turns a successful result into `Settling` until the Release's new Pods have stayed up for `POD_SETTLE_MS`. Only the
+ * Pods of the commit's own rollout count, so that frequent commits cannot prolong the wait. The result of a ReleaseSet
+ * is returned unchanged, because each of its steps already waits for the Pods.
  * @param scope undefined if the result is that of the last rollout
  */
 export function awaitPods(

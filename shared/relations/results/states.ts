@@ -14,7 +14,7 @@ export const EFFECTS = {
   Held: { wait: "Warns", status: "Pending" },
   Waiting: { wait: "Continues", status: "Pending" },
   RollingOut: { wait: "Continues", status: "Pending" },
-  /** Its rollout has succeeded, but the new Pods have yet to stay up. */
+  /** The commit's rollout has succeeded, but its new Pods have not yet stayed up for `POD_SETTLE_MS`. */
   Settling: { wait: "Continues", status: "Pending" },
   /** Its rollout has failed, but can still finish, as after an outage. */
   Interrupted: { wait: "Continues", status: "Failure" },
@@ -28,7 +28,9 @@ export const EFFECTS = {
   Failed: { wait: "Fails", status: "Failure" },
   /** It has left the branch, was reverted before it was rolled out, or its application was removed. */
   Superseded: { wait: "Fails", status: "Superseded" },
-  /** It has succeeded, but a cluster has returned to an earlier revision, or has started to. */
+  /**
+   * The commit was deployed successfully, but a cluster has since returned to an earlier revision, or has started to.
+   */
   RolledBack: { wait: "Fails", status: "Success" },
 } as const satisfies Record<string, { wait: WaitEffect; status: StatusEffect }>;
 
@@ -44,8 +46,8 @@ export interface CommitResult {
   /** Whether later rollouts have followed, so that no retry or recovery can change the result. */
   isFinal?: boolean;
   /**
-   * Set in the state `Settling`: when the commit's rollout started, and when the Release's oldest rollout that is still
-   * settling started.
+   * Set in the state `Settling`. `startedAt` is the start of the commit's rollout. `oldest` is the start of the
+   * Release's oldest rollout whose Pods have not yet stayed up long enough.
    */
   settling?: { startedAt: string; oldest: string };
   /** Why it has failed, from the Release's own redacted status. It quotes no other application. */
@@ -59,7 +61,7 @@ export interface CommitResult {
 export interface CommitRow extends CommitResult {
   /** As in `Release default/web`. For a supplier, it is the reader that lacks the values. */
   application: string;
-  /** The name that a converted Release has in Argo CD or Flux, together with the name of its Cluster. */
+  /** For a Release that was converted from an Argo CD or Flux object, the name of that object and of its Cluster. */
   title?: string | undefined;
   /** A `Manager` is a parent that is not among the roots, and may add or change some. */
   relation: "Root" | "Descendant" | "Manager" | "Supplier";

@@ -40,9 +40,10 @@ export interface SupplyLag {
   /** The name of the Release that lacks the values. */
   reader: string;
   /**
-   * Why the reader lacks the values. `Behind` means that the supplier has a problem that the commit did not cause.
-   * `Unrendered` means that the commit changes a Release or set that may add the values, but has not rendered the
-   * commit yet. Neither of these two blocks `convoy wait`.
+   * Why `reader` lacks the values that the commit changes in a ConfigMap or Secret. Two states do not block
+   * `convoy wait`:
+   * - `Behind`: the Release that applies that object has a problem that the commit did not cause.
+   * - `Unrendered`: the commit changes a Release or set that may add the object, but that has not rendered it yet.
    */
   state: "Waiting" | "Verifying" | "Held" | "Failed" | "Superseded" | "Behind" | "Unrendered";
   message: string;

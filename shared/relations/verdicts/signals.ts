@@ -42,12 +42,12 @@ export function readSignals(release: Release, heartbeats: Staleness): Record<Pro
     if (current && statuses.includes(current.status)) return current;
     return hasNothingToCheck(state, type) ? Applied.current : undefined;
   };
-  // If the last rollout failed, changing to observe-only repairs nothing. The failure is therefore cleared only once
-  // the Release is healthy.
+  // Setting `observeOnly` normally clears the `Failed` signal. If the last rollout failed, clear it only once the
+  // Release is healthy, because merely observing repairs nothing.
   const isLeftBroken = isFailedResult(release.status?.history?.at(-1)?.result) && !ifCurrent("Healthy", "True");
   const observation = Applied.current?.reason === "ObserveOnly" && !isLeftBroken ? Applied.current : undefined;
   const deployer = readDeployer(release);
-  // While a switch is running, no tool deploys the application yet, so the failure is not cleared.
+  // Do not clear the `Failed` signal while `convoy switch` is running, because neither tool deploys the application.
   const isSwitching = deployer.type === "Neither" && deployer.isSwitching;
   return {
     Failed: {

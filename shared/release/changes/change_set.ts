@@ -5,21 +5,28 @@ import { goesToHub, isOrphaned, type Release } from "../../api/mod.ts";
 
 const MAX_HOLDERS = 10;
 
-/** The Releases that are deleted with a removed ReleaseSet. It is unset for any other object, and once the set is gone. */
+/**
+ * For a ReleaseSet that was removed from the manifests, the Releases that are deleted with it. `members` is unset for
+ * other kinds, and once the set has been deleted.
+ */
 interface WithMembers {
   members?: readonly SetMember[] | undefined;
 }
 
 export interface SetMember {
-  /** The entry that the parent adds to its inventory in order to prune the Release. */
+  /**
+   * The entry for this Release that is added to the ReleaseInventory of the Release that applied the set. That parent
+   * can then prune it like one of its own objects.
+   */
   entry: ManagedEntry;
   release: Release;
 }
 
 export type ObjectChange =
   /**
-   * `keepsObjects` marks a Release whose own objects stay on their cluster. `wasPostponed` marks a Release whose
-   * deletion passed the prune limits earlier, and was then postponed.
+   * Both flags apply only if the deleted object is a Release. `keepsObjects` means that what it has deployed stays on
+   * the cluster. `wasPostponed` means that its deletion was checked against limits such as `spec.maxPrune` earlier, but
+   * then had to wait.
    */
   | { action: "Delete"; keepsObjects?: true; wasPostponed?: true } & WithMembers
   /** The object stays, and no Release manages it any longer. */
@@ -37,12 +44,18 @@ export type ObjectChange =
     heldBy?: string;
     /** Whether a user can release the object. */
     isDoubt?: boolean;
-    /** For a wait that does not block the rollout, whether it ends without any action from a user. */
+    /**
+     * Whether the wait will end without any action from a user. It matters only if the wait does not block the rollout.
+     */
     endsByItself?: true;
-    /** The removed child Release, if it has to hand over some objects now while its other objects still wait. */
+    /**
+     * Set if the object is a removed Release that must pass some of its objects to other Releases now, while its
+     * uninstall still waits because of the remaining ones.
+     */
     givingChild?: Release;
     /**
-     * Whether the object is a ReleaseSet that is already deleted. Its entry remains only until its Releases are gone.
+     * Whether the object is a ReleaseSet that is already deleted. It stays in the ReleaseInventory until its Releases
+     * are gone too.
      */
     isGone?: true;
   } & WithMembers
@@ -62,8 +75,8 @@ export function keepsObjects(change: ObjectChange | undefined): boolean {
 }
 
 /**
- * Whether the deletion has already passed the prune limits and confirmations. For example, the Releases of a removed
- * ReleaseSet pass them together with the set.
+ * Whether the deletion was already checked against limits such as `spec.maxPrune`, and confirmed by a user if needed.
+ * For example, the Releases of a removed ReleaseSet are checked together with the set.
  */
 export function hasPassedLimits(entry: ManagedEntry, change: ObjectChange | undefined): boolean {
   return Boolean(entry.removedSet) || (change?.action === "Delete" && change.wasPostponed === true);

@@ -1,7 +1,8 @@
 /**
- * Decides whether Convoy uninstalls an application that a following root no longer renders. The decision uses only the
- * Release as it is stored in the hub, so the commit that removes the application cannot also make it delete more. To
- * predict what Argo CD or Flux would delete, see `simulateDeletions`.
+ * Decides whether Convoy uninstalls an application that was removed from the Argo CD or Flux repository that it
+ * follows. The decision uses only the application's stored Release, and not the new commit. So the commit that removes
+ * the application cannot also change its settings to delete more. To predict what Argo CD or Flux would delete, see
+ * `simulateDeletions`.
  * @module
  */
 import { type ConvertedFrom, formatOrigin, isOrphaned, type Release, RELEASES } from "../../api/mod.ts";

@@ -41,8 +41,8 @@ export function isFleetObject(release: Release, { group = "", kind }: EntryKey):
 }
 
 /**
- * Filters out the entries of observe-only ReleaseSets and of applications that another tool deploys, because removing
- * them deletes nothing on a cluster. It reads their live specs from the hub.
+ * Filters out the ReleaseSets with `observeOnly` and the Releases of applications that Argo CD or Flux still deploys,
+ * because removing them deletes nothing on a cluster. It reads their live specs from Convoy's API server.
  */
 export async function omitObserving<T extends EntryKey>(
   { client }: Uses<"client">,

@@ -1,6 +1,7 @@
 /**
- * Finds how an object's manifest has changed since an earlier Render. An apply needs that for the `spec.drift.ignore`
- * rules that set `applyChanges`.
+ * Finds how an object's manifest has changed since an earlier Render, which is a stored set of rendered manifests. A
+ * rule in `spec.drift.ignore` with `applyChanges` needs this: its fields are written only if their value in the
+ * manifest has changed.
  * @module
  */
 import type { Release, ReleaseStatus } from "../../api/mod.ts";
@@ -10,7 +11,10 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/mod.ts";
 
-/** Returns the last Render that was applied completely, by the Release or by the tool that it takes over from. */
+/**
+ * Returns the name of the last Render that the Release applied completely. If the Release has only observed since,
+ * returns the Render that stands for what Argo CD or Flux last deployed (see {@link selectTakeoverBase}).
+ */
 export function findBaseRender({ observedSince, takeoverBase, renderRef, history }: ReleaseStatus): string | undefined {
   if (observedSince) return takeoverBase?.renderRef;
   const last = history?.at(-1);
@@ -18,7 +22,8 @@ export function findBaseRender({ observedSince, takeoverBase, renderRef, history
 }
 
 /**
- * Returns the value for `status.takeoverBase`. It is set when the other tool stops deploying, and stays until that tool
+ * Returns the value for `status.takeoverBase`, which names the Render that was current when Argo CD or Flux stopped
+ * deploying the application. The first apply compares its manifests with that Render. The field stays until that tool
  * resumes or a Render is applied completely. Only a Release with an `applyChanges` rule in `drift.ignore` gets one.
  * Call it before `status.next` changes.
  */
@@ -31,11 +36,10 @@ export function selectTakeoverBase({ spec }: Release, status: ReleaseStatus): Re
 }
 
 /**
- * Returns a function that finds how an object's manifest differs from its earlier one. Ignored fields with
- * `applyChanges` are written only if their value in the manifest has changed.
- *
- * The earlier manifest is normally that of {@link findBaseRender}. If an incomplete rollout has since changed the
- * object's ignored fields, the live object names that rollout's Render, and the comparison uses it instead.
+ * Returns a function that finds an object's earlier and new manifest. They are needed because ignored fields with
+ * `applyChanges` are written only if their value differs between the two.
+ * The earlier manifest normally comes from the Render of {@link findBaseRender}. If an unfinished rollout has since
+ * written the object's ignored fields, it has recorded its own Render on the live object, and that one is used instead.
  */
 export function createChangeFinder(
   { release, status, client }: Uses<"release" | "status" | "client">,
@@ -55,7 +59,8 @@ export function createChangeFinder(
   };
   return (item) => async (record = "") => {
     const [since, recorded] = record.split(" to ");
-    // If the base Render lacks the object, an incomplete rollout has created it, so search those Renders too.
+    // Take the earlier manifest from the first Render that has the object. Try the Renders of unfinished rollouts last:
+    // if `base` lacks the object, one of them may have created it.
     for (const name of [since === base ? recorded : undefined, base, ...incomplete]) {
       if (name === renderRef) return undefined;
       const before = name && await findManifest(name, item);

@@ -1,4 +1,8 @@
-/** Looks up an object's manifests in earlier Renders, for use when the object is applied. @module */
+/**
+ * Looks up the manifests that an object had in earlier rollouts. If the cluster refuses to change a field, they show
+ * whether the apply only tries to change that field back to an earlier value.
+ * @module
+ */
 import { isFailedResult } from "../../api/history/mod.ts";
 import { desiredObject, type Past } from "../../cluster/apply/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
@@ -8,11 +12,11 @@ import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/mod.ts";
 
 /**
- * Returns access to the object's earlier manifests, and whether this apply is a rollback. Returns undefined once the
- * Render's rollout has succeeded: a field that the cluster rejects after that was changed by someone else, and remains
- * drift.
- * @param mayRollBack whether to treat a stored Render that is not rolled out yet as a rollback, as in a rollback's dry
- * run
+ * Returns access to the object's earlier manifests, and whether this apply is a rollback. With that, the apply may keep
+ * the live value of a field that the cluster refuses to change back. Returns undefined once the rollout of `renderRef`
+ * has succeeded: a field that differs after that was changed outside Convoy, and must be reported as drift.
+ * @param mayRollBack whether to treat stored manifests that are not being rolled out yet as a rollback, as in the dry
+ * run of a rollback
  */
 export function findPast(
   { release, status, client }: Uses<"release" | "status" | "client">,
@@ -23,8 +27,9 @@ export function findPast(
   const { history = [], renders = [], next } = status;
   const current = history.at(-1)?.renderRef === renderRef ? history.at(-1) : undefined;
   if (current && isRolloutSucceeded(status)) return undefined;
-  // Earlier versions of Convoy did not set `mayKeepFields`. A rollout that failed under one of them stays failed,
-  // because completing it after an upgrade could restart Pods.
+  // Retries of a failed rollout may keep live values only if its history entry has `mayKeepFields`, which older
+  // versions of Convoy did not set. A rollout that failed under such a version thus stays failed. Otherwise upgrading
+  // Convoy would complete it, which could restart Pods.
   if (current && isFailedResult(current.result) && !current.mayKeepFields) return undefined;
   const isStored = (name: string | undefined): boolean => renders.some((row) => row.renderRef === name);
   const loadManifest = async (name: string): Promise<Unstructured | undefined> => {

@@ -1,6 +1,6 @@
 /**
- * Handles removed child Releases that are paused. Their uninstall waits for a user, while the parent can still finish
- * its rollouts.
+ * Handles paused Releases whose manifests were removed from the parent Release that applies them. Their uninstall waits
+ * until a user unpauses them, but the parent can still finish its rollouts.
  * @module
  */
 import { describePausedUninstall, GROUP, isDeletionPaused, isDeletionPostponed } from "../../api/mod.ts";
@@ -11,8 +11,9 @@ import type { Uses } from "../context.ts";
 import type { ChangeSet } from "./change_set.ts";
 
 /**
- * Returns `Wait` for each removed child whose deletion is paused, and `Delete` for each postponed one that has since
- * been unpaused. Any other decision about the child overrides that `Delete`.
+ * Decides about the Releases that the parent no longer renders. Returns `Wait` for each one whose uninstall is blocked
+ * by a pause, and `Delete` for each one whose deletion was postponed and is not blocked by a pause now. Any other
+ * decision about the same Release overrides that `Delete`.
  */
 export async function decidePausedChildren(
   { release, peers }: Uses<"release" | "peers">,

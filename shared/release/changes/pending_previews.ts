@@ -1,4 +1,8 @@
-/** Determines whether a wait for a ReleaseSet will end by itself, or needs action from a user. @module */
+/**
+ * Before a Release deletes an object, it may wait to learn whether a ReleaseSet's newest revision takes the object
+ * over. This module determines whether that wait will end by itself, or needs action from a user.
+ * @module
+ */
 import type { Release, ReleaseSet } from "../../api/mod.ts";
 import { readAwaitedRevision } from "../../api/preview/mod.ts";
 import { activePin, getRolloutCondition, hasUnrecordedInputs, listSteps } from "../../api/state/mod.ts";
@@ -6,8 +10,8 @@ import { findCondition } from "../../kube/controller/mod.ts";
 import type { Uses } from "../context.ts";
 
 /**
- * Whether the objects of the set's newest revision will become known, through a Render or a preview, without action
- * from a user.
+ * Whether Convoy will learn, without action from a user, which objects the set's newest revision contains. It learns
+ * that when the set's Release renders the revision, either to deploy it or as a preview while it waits for its step.
  * @param member the set's Release, or undefined if the set has yet to create it
  */
 export function isAboutToShow(
@@ -20,13 +24,15 @@ export function isAboutToShow(
   const hasFailed = findCondition(member?.status?.conditions, "Applied")?.status === "False";
   if (hasFailed || (member && (member.spec.suspend || activePin(member)))) return false;
   const isUnread = sets!.sharesSource(set, release) && !sets!.hasReadSource(set, release);
-  // A set creates previews only when its rollout pauses to wait, so they are still to come while it is progressing.
+  // A set requests previews for its later steps only once its rollout has to wait, as for an approval. So while the
+  // rollout is progressing, they are still to come.
   if (isUnread || rollout?.reason === "Progressing") return true;
   if (!member || set.spec.strategy.commits === "Follow") return false;
   const newest = set.status?.revision;
   const awaited = readAwaitedRevision(member);
   if (awaited?.revision === newest) return !awaited?.preview;
-  // The set writes its status before it announces the revision to the Release.
+  // The Release's annotation does not name the newest revision yet. It is about to if the revision is pending in the
+  // Release's step, because the set writes its own status before it annotates the Release.
   return member.spec.desiredState === "Running" &&
     listSteps(set).some(({ step, pending }) => pending?.revision === newest && step === (awaited?.step ?? step));
 }

@@ -99,7 +99,7 @@ function isUndecided(change: ObjectChange | undefined): boolean {
 export interface PruneLimit {
   /** Set if the prune needs a confirmation. */
   blocked?: Blocked | undefined;
-  /** The value for `status.unconfirmedSets`. */
+  /** The removed ReleaseSets whose deletion a user has yet to confirm, for `status.unconfirmedSets`. */
   unconfirmedSets?: SetRemoval[] | undefined;
   changes: ChangeSet;
 }
@@ -107,8 +107,9 @@ export interface PruneLimit {
 type LimitContext = RemoveContext & Uses<"status" | "rendered" | "inventory">;
 
 /**
- * Checks whether deleting the entries needs a confirmation that has not been given, and returns the hold if so. It
- * needs one if it deletes the Releases of a ReleaseSet, or may exceed `spec.maxPrune` or `spec.hub.maxDelete`.
+ * Checks whether deleting the objects needs a confirmation that the user has not given. If so, the result's `blocked`
+ * says why. One is needed if the prune deletes the Releases of a ReleaseSet, or may exceed `spec.maxPrune` or
+ * `spec.hub.maxDelete`.
  */
 export async function checkPruneLimit(
   ctx: LimitContext,

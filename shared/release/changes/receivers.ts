@@ -50,7 +50,7 @@ export interface Receiver extends Neighbor {
   release?: Release;
   /** What a user has to look at: its set, the parent that has yet to apply it, or else the Release. */
   application: Application;
-  /** If the receiver stands for a whole ReleaseSet, the set's Release that already exists. */
+  /** If a ReleaseSet would receive the object, and not one Release, this is the set's existing Release, if any. */
   member?: Release | undefined;
   /** Why it has not rolled the commit out. */
   reason: PeerDelayReason;

@@ -172,7 +172,8 @@ async function findClaimUses(
   { group, kind, namespace, name, renderRef }: ManagedEntry,
   manifest: Unstructured | undefined,
 ): Promise<Pick<DeleteOptions, "uses" | "sharesDeleteData">> {
-  // An entry may have no Render if it was added to the inventory because of the live object's owner label.
+  // `renderRef` can be unset, because an object that was found on the cluster by its owner label is added to the
+  // inventory without the rendered manifests that it came from.
   const render = group === "" && kind === "Secret" && renderRef &&
     await tryGetRender(client, release.metadata, renderRef);
   if (!render) return {};

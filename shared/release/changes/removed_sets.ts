@@ -1,7 +1,8 @@
 /**
- * Decides the removal of a ReleaseSet from its parent. After a confirmation, the parent adds the set's Releases to its
- * inventory as stale entries and deletes the set. It then prunes those Releases like removed children, so each waits
- * for the Releases that take over its objects. If the set is added again meanwhile, it gets the remaining ones back.
+ * Decides what happens when a parent Release no longer renders a ReleaseSet. After a user confirms, the parent adds the
+ * set's Releases to its own inventory as objects to prune, and deletes the set. It then prunes each Release as if it
+ * had applied it, so the uninstall waits for any Release that takes over its objects. If the set is added again
+ * meanwhile, it gets the remaining Releases back.
  * @module
  */
 import {
@@ -25,8 +26,8 @@ const MAX_LISTED_RELEASES = 20;
 type Context = Uses<"release" | "client" | "objects">;
 
 /**
- * Updates `changes` with the decisions about removed ReleaseSets, and about the Releases that the parent has adopted
- * from them.
+ * Updates `changes` with the decisions about the ReleaseSets that the parent no longer renders, and about those sets'
+ * Releases, which the parent has added to its inventory in order to prune them.
  */
 export async function decideRemovedSets(ctx: Context, changes: ChangeSet): Promise<ChangeSet> {
   const { release, client } = ctx;
@@ -57,7 +58,8 @@ export async function decideRemovedSets(ctx: Context, changes: ChangeSet): Promi
         changes.set(member, { action: "Delete", keepsObjects: true });
       }
     }
-    // Keep the set's entry while its Releases remain, so that the commit that removed the set has no result until then.
+    // Keep the deleted set in the inventory while any of its Releases remain. The commit that removed the set is then
+    // reported as pending until they are gone.
     const remaining = taken.filter((one) => labeled.has(one.name)).map((one) => changes.get(one)!);
     if (!set && change?.action === "Delete" && remaining.length > 0) {
       const isHeld = remaining.every((one) => one.action === "Wait" && one.reason !== "NotReadYet");
@@ -89,7 +91,7 @@ async function decideSet(
 
 /**
  * Returns the removed ReleaseSets whose deletion still needs a confirmation, each with the Releases that it affects. A
- * set needs none if all its Releases only observe.
+ * set needs none if all its Releases have `observeOnly`, because deleting those uninstalls nothing.
  */
 export function listUnconfirmedSets(
   { release, status }: Uses<"release" | "status">,

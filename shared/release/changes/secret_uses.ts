@@ -8,9 +8,9 @@ import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
 import { describeClient, listClaimUses, listGeneratedSecrets, tryGetRender } from "../../render/pipeline/mod.ts";
 
 /**
- * Returns what may need the Secret's generated values: PersistentVolumeClaims, and workloads that may keep their data
- * elsewhere.
- * @param renderRef the last Render that has the Secret's generated values
+ * Returns what may still need the Secret's generated values, such as a password: PersistentVolumeClaims, and workloads
+ * that may use the values for data outside the Release, such as an external database.
+ * @param renderRef the name of the last rendered manifests that have the Secret's generated values
  */
 export async function findSecretUses(
   { release, client }: { release: Release; client: KubeClient },
@@ -25,12 +25,13 @@ export async function findSecretUses(
     listGeneratedSecrets(release, renderRef, render).find((one) => one.namespace === namespace && one.name === name);
   const { claims, serverClaims = [] } = record ?? listClaimUses(name, selectLocal(render?.objects));
   const own = { claims: [...claims, ...serverClaims] };
-  // A certificate's Secret does not count as renewable if it also has values that the chart looks up, such as
-  // passwords.
+  // Whether the Secret holds only a certificate that is regenerated anyway, so that losing it does no harm. That is not
+  // the case if it also has values that the chart reads back with `lookup`, such as passwords.
   const isRenewed = record?.origin === "Renewed" &&
     !render?.clusterValues?.some(({ secret }) => secret.split("/")[1] === name);
-  // For a pull request's environment, count only the Release's own claims. Otherwise a shared database would keep the
-  // Secret of every pull request from being deleted. Do the same for a certificate that would be renewed anyway.
+  // Return only the PersistentVolumeClaims, and ignore external databases, in two cases. One is such a certificate. The
+  // other is a Release that deploys a pull request: a shared database would keep the Secret of every pull request from
+  // being deleted.
   if (getEnvironment(release) !== undefined || isRenewed) return own;
   // Search the earlier Renders too, because an earlier commit may have removed the workload that used the Secret.
   let found = describeClient(name, selectLocal(render?.objects));

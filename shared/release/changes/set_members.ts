@@ -1,4 +1,8 @@
-/** Decides which Releases are deleted with a ReleaseSet that its parent removes, and which of them keep their objects. @module */
+/**
+ * Decides which Releases are deleted when a parent Release prunes their ReleaseSet, and which of them leave their
+ * deployed objects on the cluster.
+ * @module
+ */
 import {
   type Cluster,
   clusterKey,
@@ -23,15 +27,18 @@ import type { Uses } from "../context.ts";
 import type { SetMember } from "./change_set.ts";
 
 /**
- * Lists the Releases that have the ReleaseSet's label. It asks the API server, because a shard caches only its own
- * Releases.
+ * Lists the Releases that have the ReleaseSet's label. It asks the API server instead of the cache, because a
+ * controller replica that handles only some of the clusters caches only their Releases.
  */
 export async function listLabeled({ client }: Uses<"client">, namespace: string, set: string): Promise<Release[]> {
   const options = { namespace, labelSelector: `${RELEASE_SET}=${setLabel(set)}` };
   return (await unlessForbidden(client.list<Release>(RELEASES, options)))?.items ?? [];
 }
 
-/** Returns the Releases that the set has written and still selects, unless a manifest has taken them over. */
+/**
+ * Returns the Releases that the set has created and still selects. It leaves out one that has its own manifest in the
+ * parent Release, or that another Release applies, because the set no longer manages it.
+ */
 export async function listSetMembers(
   ctx: Uses<"release" | "client" | "objects">,
   set: ReleaseSet,
@@ -40,7 +47,8 @@ export async function listSetMembers(
   const { release: parent, client } = ctx;
   const { metadata: { namespace = "", name }, spec, status } = set;
   const scope = { namespace: spec.clusters.namespace ?? namespace };
-  // The user of a dry run may be unable to read the Clusters that a Grant shares.
+  // Tolerate Forbidden, and then skip the check of the clusters below. A dry run uses the requesting user's
+  // permissions, and that user may be unable to list Clusters that another namespace shares with the set.
   const listed = await unlessForbidden(client.list<Cluster>(CLUSTERS, scope));
   const clusters = new Map(listed?.items.map((cluster) => [keyOf(cluster), cluster]));
   const { releases: unmatched = [], count = 0 } = status?.unmatched ?? {};

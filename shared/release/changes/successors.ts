@@ -49,12 +49,15 @@ type Context = Omit<HandoverInputs, "rendered">;
 export interface SuccessorWait {
   /** Whether it is expected to end within moments. */
   isBrief: boolean;
-  /** Whether the wait ends without action from a user. It can still be too long to block a rollout. */
+  /** Whether the wait ends without action from a user. Unlike `isBrief`, this does not mean that it ends soon. */
   endsByItself?: boolean;
   message: string;
   /** The application that it waits for. */
   heldBy?: string;
-  /** Whether the wait is long, and delays the handover of other objects to a Release that already applies them. */
+  /**
+   * Whether the wait is not brief, and also delays objects that need not wait: another Release already renders them,
+   * and could take them over now.
+   */
   holdsHandover?: boolean;
 }
 
@@ -85,7 +88,8 @@ export async function findSuccessorWait(
     ...await listSetReceivers(ctx, parent),
     ...isFromCommit ? await listUnrendered(ctx, entries, removed) : [],
   ];
-  // An object goes to a remaining Release that has it in its active Render, so do not wait for other receivers of it.
+  // Do not wait for an object that another Release already has in the manifests that it deploys, unless that Release is
+  // being uninstalled too. That Release takes the object over, even if further Releases may render it later.
   const owners = peers.list(release).filter((peer) => !removed.has(keyOf(peer.release)));
   const open = entries.filter((entry) => !owners.some(({ has }) => has(entryId(entry))));
   const waits = [...findClaims(receivers, open, "uninstall").values()].flatMap((claim) =>

@@ -15,10 +15,10 @@ import { hasTtl } from "./finished_jobs.ts";
 import { findLive } from "./live.ts";
 
 /**
- * Returns the items that an apply would create, or change in more than the metadata that tracks their owner. An object
- * that cannot be compared counts as changed.
- * @param manifests all objects of the Render
- * @throws TargetError, TransportError if the target cannot be reached
+ * Returns the objects that an apply would create, or change in more than the labels and annotations that track their
+ * owner. An object that cannot be compared counts as changed.
+ * @param manifests all objects that the Release has rendered
+ * @throws TargetError, TransportError if the cluster cannot be reached
  */
 export async function listTakeoverChanges(
   ctx: Uses<"release" | "target" | "signal">,

@@ -23,7 +23,10 @@ export interface Recovery {
   listErrors: string[];
 }
 
-/** Finds the objects that have the Release's owner label but are not in its inventory. By default, lists every kind. */
+/**
+ * Finds the live objects that are labeled as managed by the Release, but are missing from its ReleaseInventory. It
+ * searches every kind unless `includeKind` is given.
+ */
 export async function findUntracked(
   ctx: Uses<"release" | "target" | "signal" | "inventory">,
   includeKind?: (kind: GroupKind) => boolean,

@@ -26,13 +26,19 @@ export type ToolConnector = (
   read: (target: Target, signal: AbortSignal) => Promise<Reading | undefined>,
 ) => Promise<Reading | undefined>;
 
-/** Returns a copy of the Release that targets the Cluster on which Argo CD or Flux runs. */
+/**
+ * Returns a copy of the Release that targets the Cluster on which Argo CD or Flux runs. The copy serves only to connect
+ * to that Cluster with the Release's access, because the Release itself may deploy to another one.
+ */
 export function toToolReader(release: Release, cluster: ConvertSettings["cluster"]): Release {
   const { hub: _, ...spec } = release.spec;
   return { ...release, spec: { ...spec, cluster } };
 }
 
-/** Returns connections that can reach the Cluster of `reader`, even if that Cluster belongs to another shard. */
+/**
+ * Returns connections that can reach the Cluster of `reader`, even if the clusters are divided among several controller
+ * replicas and another replica handles this one.
+ */
 export async function reachToolCluster(
   ctx: ClusterReach & Pick<Context, "shard" | "signal">,
   reader: Release,
@@ -55,7 +61,9 @@ export function createToolConnector(ctx: Context): ToolConnector {
   };
 }
 
-/** Reads the object that a following root has converted into the Release. Returns undefined if it cannot be read. */
+/**
+ * Reads the live Argo CD or Flux object from which the Release was converted. Returns undefined if it cannot be read.
+ */
 export async function readOrigin(
   release: Release,
   readRoot: (key: string | undefined) => Promise<Release | undefined>,
@@ -68,7 +76,9 @@ export async function readOrigin(
 }
 
 /**
- * Whether an Argo CD or Flux object that the root converts is known to be stopped on its cluster.
+ * Whether the cluster shows that `convoy switch` has stopped an Argo CD or Flux object. It is false if the object
+ * cannot be read.
+ * @param root the Release that converts the repository with this object
  * @param key the object, as `KIND NAMESPACE/NAME`
  */
 export async function isStoppedOnCluster(ctx: Context, root: Release, key: string): Promise<boolean> {
@@ -79,8 +89,9 @@ export async function isStoppedOnCluster(ctx: Context, root: Release, key: strin
 }
 
 /**
- * Whether `convoy switch` has recorded this Release on the Argo CD or Flux object that it stopped. If so, the Release
- * may learn the object's state even if a Grant would not allow that.
+ * Whether `convoy switch` has stopped this Argo CD or Flux object, and its annotation names this Release as a
+ * replacement. If so, the Release may read the object's state even if the Grant that shares the Cluster with it does
+ * not allow that.
  */
 export function isRecordedFor(live: Unstructured | undefined, release: Release): boolean {
   return live !== undefined && listRecordedReleases(live).includes(keyOf(release));

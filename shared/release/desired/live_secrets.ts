@@ -45,11 +45,12 @@ export async function withClusterValues<T extends RenderContent>(
 }
 
 /**
- * Returns a function that reads the live values of a Secret. If the cluster has lost a key, its value comes from the
- * last Render that has the key. The result omits a value that still equals what the newest Render wrote from its own
- * inputs, because nothing on the cluster has rotated that value.
- * @param target the cluster to read. Without it, all values come from Renders
- * @throws RenderError, from the reader, if a Secret cannot be read
+ * Returns a function that reads the live values of a Secret. If the cluster has lost a key, the value comes from the
+ * last stored manifests that have the key.
+ * The result omits a value that the newest manifests took from the Release's own inputs, such as its Helm values, if
+ * the live value still equals it. Nothing on the cluster has rotated such a value.
+ * @param target the cluster to read. Without it, all values come from stored manifests
+ * @throws RenderError, from the returned function, if a Secret cannot be read
  */
 export function createValueReader(client: KubeClient | undefined, release: Release, target?: Target): ValueReader {
   const reader = target && new TargetReader(release, () => Promise.resolve(target));

@@ -17,11 +17,15 @@ export interface ApplyPlan {
   /** `All` sends every object, `Remaining` continues an unfinished apply, and `Drifted` follows a finished one. */
   scope: "All" | "Remaining" | "Drifted";
   /**
+   * How this apply starts a rollout. Waves order the objects of one Release, and cluster waves order the Releases of
+   * one cluster.
    * - `Start`: a new rollout, with all hooks.
-   * - `Resume`: the same Render is deployed again after the Release was suspended, retired, observing, or removed and
-   *   then restored. It waits for lower cluster waves, and its own waves start again.
+   * - `Resume`: the same manifests are deployed again, after the Release was scaled to zero, was uninstalled with
+   *   `convoy retire`, had `observeOnly`, or was removed and then restored. It waits for lower cluster waves, and its
+   *   own waves start again.
    * - `Retry`: waves start again, and failed hooks run again.
-   * - `Reevaluate`: mutations have changed the objects of a successful rollout. Finished waves stay finished.
+   * - `Reevaluate`: patches stored on the Release (mutations) have changed the objects of a successful rollout.
+   *   Finished waves stay finished.
    */
   rollout?: "Start" | "Resume" | "Retry" | "Reevaluate";
   /**

@@ -38,8 +38,8 @@ export function listImageConsequences(changes: readonly ObjectChange[]): Consequ
 }
 
 /**
- * Describes the deletion of an object. For a ReleaseSet, it adds that the set's Releases are deleted too, because the
- * diff of two Renders does not show them.
+ * Describes the deletion of an object. For a ReleaseSet, it adds that the ReleaseSet's Releases are deleted too. They
+ * are not among the rendered objects, so the diff does not show them.
  */
 export function describeDeletion(object: PlanObject): Consequence {
   return { type: "Delete", object, ...isReleaseSet(object) && { message: "with the Releases that it selects" } };

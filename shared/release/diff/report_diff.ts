@@ -80,7 +80,10 @@ function listSections(
   });
 }
 
-/** Formats the diff, truncated to `maxLength`. `lengths` has the untruncated length of each object's text, up to the cut. */
+/**
+ * Formats the diff, truncated to `maxLength` characters. `lengths` has the full length of each object's text. Its last
+ * entry is for the object at which the text was truncated, if any.
+ */
 function formatText(
   content: DiffContent,
   maxLength: number,

@@ -60,16 +60,18 @@ interface RolloutTarget {
 type PreviewTarget = Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined };
 
 /**
- * Returns which of a chart's hooks run in both installs and upgrades, as they do in Argo CD. Returns undefined if the
- * Release has no `spec.render.argocd`.
+ * Returns which of a chart's install and upgrade hooks follow Argo CD's rule of running in both installs and upgrades:
+ * "All", or "ExceptJobs" for only those that do not run to completion. Returns undefined if the Release has no
+ * `spec.render.argocd`.
  */
 export function decideArgoHooks({ spec: { render: { argocd } } }: Release): RolloutKind["argoHooks"] {
   return argocd && (argocd.runAllHooks ? "All" : "ExceptJobs");
 }
 
 /**
- * Returns the kind of the rollout, such as an install or an upgrade, which selects its hooks. The action agrees with
- * the chart's `.Release.IsInstall`. A rollout that has already started keeps its `argoHooks` setting.
+ * Returns the settings that select a rollout's hooks. Their `action`, such as "Install" or "Upgrade", agrees with the
+ * `.Release.IsInstall` that the chart sees. If the rollout has already started, `argoHooks` keeps its recorded value
+ * even if the Release's spec has changed since.
  */
 export function decideRolloutKind(
   release: Release,

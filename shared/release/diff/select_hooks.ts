@@ -54,7 +54,10 @@ function isConfiguration(object: Unstructured): boolean {
   return /(ConfigMap|Secret)$/.test(object.kind) && !hookSettings(object).deleteAfter.includes("Succeeded");
 }
 
-/** Whether a rollback has to write this configuration hook, such as a ConfigMap, because upgrades change it. */
+/**
+ * Whether a rollback must apply this hook to restore its earlier content. That concerns hooks that hold configuration,
+ * such as a ConfigMap, and that run in upgrades, because a later upgrade may have overwritten them.
+ */
 function isRestored(
   object: Unstructured,
   phase: HookPhase,
@@ -80,10 +83,13 @@ export function selectSkippedHooks(
 
 /**
  * Returns the hooks that run in these phases of an install, upgrade or rollback. Fields of `rollout` adjust the list:
- * - `restores` omits the hooks that must complete before workloads, except for a rollback's `pre-rollback` hooks.
- * - `restoredAction` adds a chart's configuration hooks, such as ConfigMaps, that upgrades change.
- * - `provenPhases` omits the hooks of the listed phases.
- * - `argoHooks` adds a chart's install hooks to an upgrade, and its upgrade hooks to an install.
+ * - `restores` is set if the rollout returns to content that ran before. It omits the hooks that must complete before
+ *   workloads are applied, such as a migration Job, except for a rollback's `pre-rollback` hooks.
+ * - `restoredAction` is set for a rollback. It adds the ConfigMap and Secret hooks that a later upgrade may have
+ *   overwritten.
+ * - `provenPhases` lists the phases whose hooks ran before the Release took over the application. It omits those
+ *   hooks.
+ * - `argoHooks` adds a chart's install hooks to an upgrade, and its upgrade hooks to an install, as Argo CD does.
  */
 export function selectHooks(
   objects: readonly Unstructured[],

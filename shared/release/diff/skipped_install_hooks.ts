@@ -1,5 +1,6 @@
 /**
- * Warns about hooks that Argo CD runs in every sync, but that an upgrade skips unless the Release sets `runAllHooks`.
+ * Warns about a chart's install hooks that Argo CD runs in every sync, but that Convoy skips in upgrades unless the
+ * Release sets `spec.render.argocd.runAllHooks`.
  * @module
  */
 import type { Release } from "../../api/mod.ts";

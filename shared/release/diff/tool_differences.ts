@@ -23,8 +23,9 @@ export function describeToolDifferences(release: Release, objects: readonly Unst
 }
 
 /**
- * Warns that hooks without a timeout of their own get a time limit after the switch from Argo CD. It warns only before
- * the switch, because most hooks finish in time, and one that times out later reports that itself.
+ * Warns that, once Convoy deploys an Argo CD application, a hook without its own timeout fails after an hour. The
+ * warning appears only while the Release is observe-only. After the switch it would be noise: most hooks finish in
+ * time, and a hook that times out fails with its own error message.
  */
 function describeHookTimeout(release: Release, objects: readonly Unstructured[]): string[] {
   const { observeOnly, convertedFrom } = release.spec;

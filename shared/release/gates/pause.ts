@@ -30,7 +30,8 @@ export function checkPausedUninstall(ctx: Uses<"release" | "status" | "inventory
   const inventory = ctx.inventory();
   const hasObjects = managedEntries(inventory).some(({ group }) => !goesToHub(release, group)) ||
     recordedHooks(inventory).length > 0;
-  // Without an inventory, the uninstall searches by owner label, so it may still find objects.
+  // If the Release's list of its objects (the inventory) is missing, the uninstall may still have objects to delete,
+  // because it then searches the cluster for objects with the Release's owner label.
   const mayHaveMore = activeRender(status) && !isHubOnly(release) && (!inventory || getDisposableNamespace(release));
   return hasObjects || mayHaveMore ? holdUninstall(release) : undefined;
 }

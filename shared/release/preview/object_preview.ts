@@ -46,9 +46,12 @@ export interface ObjectPreview {
   cause?: StatusError | "NotGranted" | "Conflict" | "Unserved" | "Irreversible" | "PodSecurity" | "Quota";
   /** Why the apply is not an ordinary update. */
   note?: string | undefined;
-  /** The fields that the update leaves unchanged, because the cluster cannot change them back. */
+  /**
+   * The fields that the update leaves at their live values, because the cluster refuses to revert them to the
+   * manifest's values. An example is the size of an expanded PersistentVolumeClaim.
+   */
   kept?: string[];
-  /** What the server has said about a request that it accepts. It is not redacted. */
+  /** The warnings that the API server returned although it accepted the request. They are not redacted. */
   warnings?: string[] | undefined;
   added?: string[];
   /** Whether `desired` differs from `live` at most in fields that are not drift. */

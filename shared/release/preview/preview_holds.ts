@@ -14,7 +14,11 @@ import { NO_ARTIFACTS, type Surroundings } from "../peers/stored_peers.ts";
 
 export type HoldContext = Omit<GateContext, "status">;
 
-/** Returns the context of a preview that reads neither sources nor inventories. @param wallTime in ms since the epoch */
+/**
+ * Returns the context in which a preview checks what would keep the Release from rolling out. The context provides no
+ * source files and no inventory (the Release's list of its objects).
+ * @param wallTime the current time, in ms since the epoch
+ */
 export function createHoldContext(
   client: KubeClient,
   release: Release,

@@ -151,8 +151,9 @@ export function toObjectPreviews(
   return mapLimit([...changes], ([entry, change]) =>
     orUnknown(entryKey(entry), async () => {
       if (change.action === "Unknown") return { error: change.message };
-      // A preview cannot search the files of other Releases for the object. Report it as kept only if the controller,
-      // which can, already holds its deletion.
+      // Another application may need this object (`isDoubt`). The controller can search the source files of other
+      // Releases to find out, but a preview cannot. So report the object as kept only if it was removed from the
+      // manifests earlier and the controller is already delaying its deletion.
       if (entry.stale && change.action === "Wait" && change.isDoubt && ctx.release.status?.heldBy) {
         return { effect: "Keep", reason: `it was removed earlier, and ${change.message}`, note: change.message };
       }
@@ -164,8 +165,9 @@ export function toObjectPreviews(
           note: `will not be deleted: ${reason}`,
         };
       }
-      // The entry is a Release of a ReleaseSet that was removed from the Render. The parent has no manifest for that
-      // Release, and owns it only once the removal is confirmed.
+      // The entry is a Release that is deleted because its ReleaseSet was removed from the manifests. The previewed
+      // Release has never applied that Release and does not own it yet, so report the deletion without
+      // `previewDeletion`.
       if (entry.removedSet) {
         const effect = entry.keepsObjects ? "its objects stay" : "uninstalled";
         const note = `is deleted with ReleaseSet ${entry.removedSet}, and ${effect}`;

@@ -70,8 +70,8 @@ export async function previewRollout(input: PreviewInput, isInventoryOnly: boole
 }
 
 /**
- * Reports an observed object as unchanged if it differs only in the suffix that Flux appends to a chart's version. The
- * `InSync` condition ignores that suffix too.
+ * For an observe-only Release, reports an object as unchanged if it differs only in the suffix that Flux appends to a
+ * chart's version. The `InSync` condition ignores that suffix too.
  */
 function withoutSuffixChange<T extends Omit<ObjectPreview, "key">>({ release }: PreviewInput, preview: T): T {
   const { live, desired, effect, cause } = preview;
@@ -238,7 +238,10 @@ async function previewItems(
     }));
 }
 
-/** One change finder for each preview, so that the preview's objects share the Renders that it loads. */
+/**
+ * Caches the result of `createChangeFinder` for each preview, so that the earlier manifests that it loads are loaded
+ * once per preview instead of once per object.
+ */
 const changeFinders = new WeakMap<ObjectsInput, ReturnType<typeof createChangeFinder>>();
 
 /** Returns undefined if the cluster does not serve the kind. @param isNew whether the manifest has changed */
@@ -271,14 +274,16 @@ async function dryRunItem(
     const owner = { ...release, metadata: giver.metadata };
     outcome = await previewApply(target, resource!, desiredObject(object, owner, resource!), owner, options);
   }
-  // A plan has its own diff, so it needs the server's reason instead of the predicted object.
+  // "irreversible" means that the cluster refuses to set a field back to the manifest's value. For a plan, report the
+  // cluster's error. A plan needs no predicted object, because it computes its diff separately.
   if (plan && outcome.kind === "irreversible") throw outcome.rejection;
   return { ...describeOutcome(input, desired, outcome, isNew), warnings };
 }
 
 /**
- * Returns the API resource for the item. For a plan, a miss in the cached discovery is confirmed with the server,
- * because a plan is not computed again.
+ * Returns the API resource for the item's kind, or undefined if the cluster does not serve it. For a plan, a kind that
+ * the cached discovery lacks is looked up on the cluster again, because a plan is computed only once and would keep a
+ * wrong result.
  */
 async function findResource({ target, plan }: ObjectsInput, item: ApplyItem): Promise<Resource | undefined> {
   const { group, kind, version } = item;

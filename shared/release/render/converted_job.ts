@@ -30,8 +30,9 @@ export interface ConvertTools {
    */
   isStopped?: ((key: string) => Promise<boolean>) | undefined;
   /**
-   * The result to use instead of checking the conversion against the entry point's real values. The conversion of an
-   * unmerged commit must not have access to those values.
+   * If set, the conversion uses this result instead of running the check in `convertChecked`. That check reads the
+   * Secret with the confidential values of the top Argo CD or Flux object, and the conversion of an unmerged commit
+   * must not have access to them.
    */
   check?: EntryCheck | undefined;
   /** The result of converting these files, if the caller already has it. */
@@ -40,8 +41,9 @@ export interface ConvertTools {
 }
 
 /**
- * Returns the Release to use for loading ConfigMaps and Secrets. For a following root, that is a copy which also refers
- * to the Secret with its entry point's values.
+ * Returns the Release whose references say which ConfigMaps and Secrets to load for a render. That is normally
+ * `release` itself. A Release that converts an Argo CD or Flux repository may keep values of that tool's top object in
+ * Secrets, because they are not in Git. For such a Release, this returns a copy that refers to those Secrets.
  */
 export function withEntryValues(release: Release): Release {
   const { spec, spec: { render } } = release;
@@ -80,8 +82,8 @@ export async function prepareConvertedJob(
   const converted = tools.converted ?? await convertChecked({ ...root, check: tools.check }, files, tools, values);
   tools.onConverted?.(converted);
   const { notes, outlines } = converted;
-  // For an application that was switched to Convoy, keep the Helm values and patches in the form in which they are
-  // deployed.
+  // If Convoy already deploys an application, keep the previous text of its Helm values and patches where the new text
+  // differs only by the blank lines that go-yaml adds (see `keepFolds`).
   const switched = last?.objects.filter((one) => one.kind === "Release" && !getField(one, "spec", "observeOnly")) ?? [];
   const objects = keepFolds(converted.objects as unknown as Unstructured[], switched);
   const manifests = objects.map((object) => ({

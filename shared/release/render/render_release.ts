@@ -117,8 +117,9 @@ export async function prepareJob(...input: Parameters<typeof readJob>): Promise<
   const [artifacts, release, source] = input;
   const job = await readJob(...input).catch((error) => Promise.reject(withSubmoduleHint(error, source)));
   const notes = describeSubmodules(selectUsed(job, source.submodules?.skipped), source.submodules?.fix);
-  // With a GitRepository, a skipped submodule simply deploys nothing. In a local clone its files are merely missing, so
-  // the render would be wrong and must fail.
+  // Fail if the render uses a submodule that a local clone lacks (`submoduleFix` is set), because the result would miss
+  // files that the server may have. If a GitRepository does not fetch a submodule, nothing is deployed from that
+  // submodule, so a note is enough.
   if (notes[0] && artifacts.submoduleFix && !release.spec.render.convert) {
     throw new ArtifactError("FetchFailed", `${notes[0].file}: ${notes[0].message}`);
   }
@@ -153,7 +154,8 @@ async function readJob(
 
 /**
  * Returns the Release's render settings. For a kustomization that was converted from Argo CD, it adds Helm settings so
- * that its charts keep their generated values. A spec of type Kustomize cannot express that.
+ * that the charts in `helmCharts` keep generated values, such as random passwords. They are added here because a
+ * Release's spec of type Kustomize cannot have Helm settings.
  */
 function getRenderSettings({ spec: { render, convertedFrom } }: Release): Release["spec"]["render"] {
   const isInflating = convertedFrom?.tool === "ArgoCD" && render.type === "Kustomize";
@@ -189,8 +191,9 @@ function hasLiveObjects({ healthSummary }: Release["status"] = {}): boolean {
 }
 
 /**
- * Returns `Blocked` with EmptyRender if there is nothing to apply, unless the Release allows that.
- * @param hadObjects whether the application had objects before this render. The default is whether it has live objects
+ * Returns `Blocked` with the reason EmptyRender if the render has nothing to apply, unless the Release allows that.
+ * @param hadObjects whether the application had objects before this render. By default, this is true if the Release's
+ * `status.healthSummary` counts a live object
  */
 export function checkEmptyRender(
   { spec, status }: Release,

@@ -60,7 +60,10 @@ export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
   digest?: string;
   /** Whether this is the active Render, used because a newer one is blocked. */
   isFallback?: boolean;
-  /** Whether the Render was loaded by name instead of rendered, so that its chart has not read the cluster again. */
+  /**
+   * Whether the objects were loaded from a stored Render instead of being rendered now. If so, the chart has not read
+   * the cluster again, for example with `lookup`.
+   */
   isLoaded?: boolean;
   /** Removes Secret data from messages that the target cluster returns. */
   mask: Redact;
@@ -232,8 +235,9 @@ export class Renderer {
       if (isValid) {
         if (outcome instanceof Blocked) return outcome;
         const content = await this.loadContent(release, outcome.renderRef);
-        // Render again for a sync if values came from the cluster. The charts in a kustomization have no digests, but
-        // their passwords can be rotated too.
+        // Before the deployed objects are applied again, render them again if they contain values from the cluster,
+        // such as a password that may have been rotated. The check of `digests` above does this only for a Helm
+        // Release, not for the charts in a kustomization.
         const isStale = isReapplied && isActive(outcome, release, state) && content?.clusterValues?.length;
         if (content && !isStale) return await this.#toRendered(release, source, inputs, { ...content, ...outcome });
       }
@@ -259,8 +263,8 @@ export class Renderer {
       }
     };
     try {
-      // A sync request needs fresh capabilities. The loader has refreshed them only if it already knew that the chart
-      // uses them, so refresh them here otherwise.
+      // For `convoy sync`, Helm's `.Capabilities` must be read from the cluster again. The loader has already done that
+      // if it knew that the chart uses them. If it did not know, request the refresh here.
       const capabilities = () =>
         this.loader.capabilities(release, target, isSynced && !this.loader.usesCapabilities(release));
       const engines = meter.engines(this.#engines);
@@ -393,8 +397,8 @@ function createCanceledError(): NotReadyError {
 
 /** Whether the cached outcome is the active Render, which stays valid even if the objects that it looked up change. */
 function isActive(outcome: CachedRender["outcome"], { status }: Release, state: InstallState): boolean {
-  // Never trust the cache while the Release observes, because another tool can deploy a new revision and new generated
-  // values.
+  // Return false while the Release is observe-only, because Argo CD or Flux can then deploy a new revision at any time,
+  // with new generated values such as passwords.
   if (status?.observedSince) return false;
   if (outcome instanceof Blocked || (state !== "Installed" && state !== "Installing")) return false;
   return outcome.renderRef === activeRender(status)?.renderRef;

@@ -11,11 +11,12 @@ import {
 import type { Source } from "./source.ts";
 
 /**
- * Checks the committed chart dependencies whose version does not match the one that the chart declares.
- * @throws RenderError if the Release would deploy a mismatch for the first time
+ * Checks the subcharts that are committed to `charts/` with a version other than the one that the chart declares.
+ * @throws RenderError if the Release would deploy such a mismatch for the first time
  */
 export function checkStaleDependencies(job: RenderJob, release: Release, source: Source): void {
-  // `status.warnings` shows which mismatches are already applied, even if the applied revision's artifact is lost.
+  // A mismatch that `status.warnings` already reports is deployed, so it is not new. This works even if the files of
+  // the deployed revision are no longer stored.
   const { warnings = [] } = release.status ?? {};
   const added = job.staleDependencies?.filter((stale) =>
     !stale.isApplied && !warnings.includes(describeProblem(stale))
@@ -25,8 +26,9 @@ export function checkStaleDependencies(job: RenderJob, release: Release, source:
 }
 
 /**
- * Whether this is a new Release of a ReleaseSet, which may deploy a mismatch that the set's other clusters already run.
- * A Release for a pull request's environment does not count, because it renders different files.
+ * Whether this is a Release of a ReleaseSet that has not deployed anything yet. Such a Release is allowed to deploy a
+ * subchart of the wrong version, because the ReleaseSet's other clusters may already run it. The exemption does not
+ * apply to a pull request's environment, which renders different files.
  */
 function isJoining(release: Release): boolean {
   return RELEASE_SET in (release.metadata.labels ?? {}) && !release.status?.source && !getEnvironment(release);
@@ -42,16 +44,17 @@ export async function listAppliedFiles(
 }
 
 /**
- * Whether a mismatch is only a warning for this Release. For example, the user may be unable to correct a published
- * chart, and a converted application keeps the behavior of Argo CD or Flux.
+ * Whether a subchart of the wrong version is only a warning for this Release. That is so, for example, for a chart from
+ * a registry, which the user may be unable to correct. It is also so for an application that was converted from Argo CD
+ * or Flux, which must keep deploying as it did with that tool.
  */
 function isTolerated({ spec: { source, convertedFrom, render } }: Release): boolean {
   return Boolean(!source.git || convertedFrom || render.argocd || render.helm?.expectsNewVersion);
 }
 
 /**
- * Whether the Release has rendered this revision or chart before. That must not fail, because a ReleaseSet rolls back
- * by rendering an earlier revision again.
+ * Whether the Release has rendered this revision or chart before. If so, a subchart of the wrong version must not fail
+ * the render, because a ReleaseSet rolls back by rendering an earlier revision again.
  */
 function wasRendered(job: RenderJob, { status }: Release, { artifact }: Source): boolean {
   return (status?.renders ?? []).some(({ revision, inputs }) =>

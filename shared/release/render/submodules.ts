@@ -121,9 +121,9 @@ export function withSubmoduleHint<T>(error: T, { submodules }: Source): T {
 }
 
 /**
- * Refuses a render that removes objects while a skipped submodule is new or at another commit. The submodule's files
- * are unknown, so the objects may have moved into it.
- * @throws RenderError if a deployed object would be pruned in the revision that adds or changes a submodule
+ * Refuses a render that removes objects if the same revision adds or updates a Git submodule that Convoy has not
+ * fetched. The submodule's files are unknown, so the objects may have moved into it.
+ * @throws RenderError if a deployed object would be pruned in such a revision
  */
 export async function checkChangedSubmodules(
   job: RenderJob,

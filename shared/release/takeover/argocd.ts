@@ -20,8 +20,11 @@ export function findInstanceName({ metadata }: Unstructured): string | undefined
 }
 
 /**
- * Returns the Application with this instance name on the target cluster, if there is exactly one. The search ignores
- * the limits on what the Release may access. That is safe, because the Release's author learns only whether hooks run.
+ * Returns the Application on the target cluster that `instance` names, if there is exactly one. `instance` is a result
+ * of {@link findInstanceName}.
+ *
+ * The search is not limited to what the Release may access. That is safe, because the Release's author never sees the
+ * Application, and learns only whether hooks run.
  */
 export async function findApplication(
   { target, signal }: TakeoverContext,
@@ -36,8 +39,8 @@ export async function findApplication(
 
 /**
  * Reads an Application's last deployment from its status. A hook counts as already run unless the status or the hook's
- * live object shows otherwise, because Argo CD itself would not run it until a commit changes an object.
- * @returns the deployment, or the reason why all hooks still have to run
+ * live object shows otherwise. This matches Argo CD, which would not run the hook until a commit changes an object.
+ * @returns the deployment, or a message that says why the Release must run all hooks
  */
 export function readArgoDeployment(ctx: TakeoverContext, application: Unstructured): LastDeployment | string {
   const title = `Application ${application.metadata.name}`;
@@ -47,7 +50,8 @@ export function readArgoDeployment(ctx: TakeoverContext, application: Unstructur
   const history = getItems(application, "status", "history");
   if (application.operation && isFullSync(application.operation)) return `a sync of ${title} has not ended`;
   if (!state.phase || !isFullSync(state.operation)) {
-    // The history can be turned off. Argo CD starts a self-heal only after a sync that has succeeded.
+    // Require evidence that a full sync has succeeded. A history entry is such evidence, but the history can be turned
+    // off. So also accept an automated partial sync (a self-heal), which Argo CD starts only after a successful sync.
     if (history.length === 0 && !getField(state, "operation", "initiatedBy", "automated")) {
       return `${title} has never been synced in full`;
     }

@@ -7,9 +7,10 @@ import { isSameHook } from "./hook_content.ts";
 import type { LastDeployment, TakeoverContext } from "./last_deployment.ts";
 
 /**
- * Reads the last deployment from Helm's newest release record. Returns undefined unless that revision is deployed.
+ * Reads the last deployment from the Secret in which Helm stores the newest revision of the Helm release. Returns
+ * undefined unless that revision has the status `deployed`.
  * @param live an object of the application
- * @param storage the namespace of the record, if it is not that of the Helm release
+ * @param storage the namespace of that Secret, if it is not the namespace of the Helm release
  */
 export async function readHelmDeployment(
   { release, target }: TakeoverContext,
@@ -37,8 +38,8 @@ export async function readHelmDeployment(
   // Check the hooks' results too, because `helm upgrade --no-hooks` succeeds without running them.
   if (hooks.some(({ result, isDue }) => result !== "Succeeded" && (isDue || result === "Failed"))) return undefined;
   const locate = (object: Unstructured): string => resolveObjectNamespace(object, release, { namespaced: true });
-  // Some charts put `.Release.Revision` into a Job's name. The takeover renders the next revision, so accept that
-  // number.
+  // Treat two hook names as equal if they differ only by the next Helm revision number, such as `migrate-3` and
+  // `migrate-4`. Some charts put `.Release.Revision` into a Job's name, and Convoy renders the next revision.
   const isSameName = (recorded: string, rendered: string): boolean =>
     [...recorded.matchAll(/\d+/g)].some(({ 0: digits, index }) =>
       digits === `${version}` &&

@@ -36,7 +36,8 @@ export async function isCreatedFrom(
   const applied = text && unlessThrown(SyntaxError, () => parseJson(text));
   const named = { ...manifest, metadata: { ...manifest.metadata, name: live.metadata.name } };
   if (getField(applied, "metadata")) {
-    // Only the live object shows which labels its tool has set.
+    // Ignore the labels and annotations by which the deploying tool tracks objects, by copying those of the live object
+    // into both manifests. Only the live object shows which ones the tool has set.
     return isSameHook(
       withLiveTracking(withoutHookFinalizer(applied as unknown as Unstructured), live, release),
       withLiveTracking(withoutHookFinalizer(named), live, release),

@@ -4,20 +4,20 @@ import type { Uses } from "../context.ts";
 import type { RenderHook } from "../diff/mod.ts";
 
 export type TakeoverContext = Uses<"release" | "target" | "signal"> & {
-  /** Reads the object of `spec.convertedFrom`, which can be on another cluster. */
+  /** Reads the Argo CD or Flux object that the Release's `spec.convertedFrom` names. It can be on another cluster. */
   readOrigin?: (() => Promise<{ live: Unstructured | undefined } | undefined>) | undefined;
 };
 
 /**
- * The last deployment of an application: either a successful one by Helm, Argo CD or Flux, or one by a Release that the
- * hub no longer has.
+ * The last deployment of an application before the Release took it over. It is either a successful deployment by Helm,
+ * Argo CD or Flux, or one by an earlier Release that no longer exists in Convoy.
  */
 export interface LastDeployment {
   /** When the deployment ran, in ms since the epoch, or NaN if that is unknown. */
   time: number;
   /**
-   * Whether the takeover can skip this hook. It cannot if the hook has failed, has changed, or did not run when it was
-   * due.
+   * Whether the Release can skip this hook when it takes over the application. It cannot if the hook has failed, has
+   * changed since, or should have run in this deployment but did not.
    */
   covers(hook: RenderHook): boolean | Promise<boolean>;
 }

@@ -47,8 +47,8 @@ export function inferArgoDeployment(ctx: TakeoverContext, live: Unstructured): L
     async covers(hook) {
       const found = await findHook(ctx, hook);
       if (!found) return hook.phase !== "Test" && leavesNoObject(hook);
-      // Require a recent PostSync hook, because one from an earlier sync remains if the last sync failed before that
-      // phase.
+      // A PostSync hook counts only if its object is no older than Argo CD's last write to `live`. If the last sync
+      // failed before PostSync, the object on the cluster is from an earlier sync.
       return await hasSucceeded(ctx, found, hook) &&
         (hook.phase !== "PostApply" || Date.parse(found.live.metadata.creationTimestamp ?? "") >= time);
     },
@@ -70,9 +70,9 @@ export function getGeneratedPrefix({ object }: RenderHook): string | undefined {
 }
 
 /**
- * Infers the last deployment of a Release that the hub no longer has. Its records are gone, so only the hook objects
- * that it left on the cluster can show a failure or a change. Returns undefined if a hook of its last run has not
- * succeeded.
+ * Infers the last deployment by an earlier Release that no longer exists in Convoy. Its status is gone, so only the
+ * hook objects that it left on the cluster can show that a hook has failed or changed. Returns undefined if a hook of
+ * its last rollout has not succeeded.
  * @param live an object of the application
  */
 export async function inferLostDeployment(

@@ -1,6 +1,7 @@
 /**
- * Decides which hooks a Release skips when it takes over a deployed application. It skips those that the previous tool,
- * or a Release that the hub no longer has, has already run.
+ * Decides which hooks a Release skips in a takeover, which is its first rollout of an application that is already
+ * deployed. It skips the hooks that Helm, Argo CD or Flux has already run, or that an earlier Release ran before it was
+ * removed from Convoy.
  * @module
  */
 import { activeRender, type Release, type ReleaseInventory } from "../../api/mod.ts";
@@ -24,7 +25,10 @@ import { findApplication, findInstanceName, readArgoDeployment } from "./argocd.
 import { readHelmDeployment } from "./helm.ts";
 import type { LastDeployment, TakeoverContext } from "./last_deployment.ts";
 
-/** The condition under which a takeover skips hooks. Messages put it after "because" or "unless". */
+/**
+ * The condition under which a Release skips hooks when it takes over an application. Messages put this text after the
+ * word "because" or "unless".
+ */
 export const PROVEN_HOOKS = "the takeover changes no object, and the other tool has left no hook to run";
 
 const LOST_HOOKS =
@@ -43,23 +47,26 @@ function runAll(cause?: string): ProvenPhases {
 }
 
 interface Takeover {
-  /** All objects of the Render, including hooks, with the overrides applied. */
+  /** All rendered objects, including hooks, after `applyOverridesToAll` has applied the Release's own patches. */
   objects: readonly Unstructured[];
   /** The hooks that the rollout would otherwise run. */
   hooks: readonly RenderHook[];
 }
 
-/** Whether the next rollout of a new Render can be a takeover that skips some of these hooks. */
+/**
+ * Whether the Release's next rollout may skip some of `hooks` because another tool has already run them. The Release
+ * must have deployed nothing yet or have been observe-only since, and a hook must run to completion, as a Job does.
+ */
 export function maySkipHooks({ status }: Pick<Release, "status">, hooks: readonly RenderHook[]): boolean {
   return (!activeRender(status) || status?.observedSince !== undefined) &&
     hooks.some(({ phase, runsToCompletion }) => runsToCompletion && phase !== "OnFailure");
 }
 
 /**
- * Returns the phases whose hooks the takeover skips, because there is evidence that they have already run. Hooks depend
- * on each other, so all of them run if one lacks evidence. Only a chart's tests can run alone. Anything that cannot be
- * read counts as no evidence.
- * @throws TargetError, TransportError if the target cannot be reached
+ * Returns the phases whose hooks the takeover skips, because there is evidence that they have already run. If one hook
+ * lacks such evidence, all hooks run, because hooks depend on each other. The exception is a chart's test hook: if it
+ * lacks evidence, only the tests run. Anything that cannot be read counts as no evidence.
+ * @throws TargetError, TransportError if the target cluster cannot be reached
  */
 export async function findProvenPhases(ctx: TakeoverContext, takeover: Takeover): Promise<ProvenPhases> {
   if (!maySkipHooks(ctx.release, takeover.hooks)) return runAll();
@@ -101,10 +108,12 @@ async function checkTakeover(ctx: TakeoverContext, { objects, hooks }: Takeover)
   const { release, target } = ctx;
   const items = await resolveItems(selectManagedObjects(objects), release, target, objects.filter(isPrerequisite), []);
   if (items instanceof Blocked) return runAll("its objects cannot be compared with the cluster");
-  // Do not identify the tool from a shared object, such as a Namespace, which may have another application's labels.
+  // Pick one object (`probe`) whose live metadata shows which tool deployed the application. Avoid objects that
+  // applications share, such as a Namespace, because they may have another application's labels.
   const own = items.filter((item) => !findSkipMarker(item.object) && !hasTtl(item) && !isContainerKind(item.object));
   const probe = own.find(({ group }) => group === "apps") ?? own[0];
-  // A converted Release already knows its tool, so it needs no live object if its Render has only hooks.
+  // If the application has only hooks, there is no object to probe. A Release with `spec.convertedFrom` can continue
+  // with a hook's manifest instead, because that field already names the tool.
   const fallback = items.length === 0 && release.spec.convertedFrom ? hooks[0]?.object : undefined;
   const { live = fallback } = probe && await findLive(ctx, probe, probe.version) || {};
   if (!live) return runAll("no object on the cluster shows an earlier deployment");
@@ -112,7 +121,8 @@ async function checkTakeover(ctx: TakeoverContext, { objects, hooks }: Takeover)
   const deployment = await (isLost ? inferLostDeployment(ctx, live, hooks) : findLastDeployment(ctx, live)) ??
     "no record shows that the last deployment has succeeded";
   if (typeof deployment === "string") return runAll(deployment);
-  // A tool's record remains after a takeover. Trust it only if it is newer than Convoy's last apply of the object.
+  // Trust the other tool's deployment only if it is newer than Convoy's last apply of the object. The tool's record of
+  // it, such as Helm's release Secret, remains on the cluster after Convoy has taken over.
   const applied = !isLost && live.metadata.managedFields?.find(isOwnEntry);
   if (applied && !(deployment.time > Date.parse(applied.time ?? ""))) {
     return runAll("the other tool has not deployed the application since Convoy did");

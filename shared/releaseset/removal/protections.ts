@@ -32,9 +32,9 @@ export function findMissedProtection(
 }
 
 /**
- * Whether the set has a setting that would keep some of the Release's objects on deletion, but that has not reached the
- * Release yet. An example is `deletionPolicy: Orphan`.
- * @param built the Release's spec in the set's newest revision, which includes the overrides from ConfigMaps
+ * Whether the ReleaseSet has a setting that would keep some of the Release's objects on deletion, such as
+ * `deletionPolicy: Orphan`, even if it has not written that setting to the Release's spec yet.
+ * @param built the Release's spec in the ReleaseSet's newest revision, which includes the overrides from ConfigMaps
  */
 export function wouldKeepObjects(
   set: ReleaseSet,

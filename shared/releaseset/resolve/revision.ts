@@ -97,7 +97,8 @@ export class SetRevision {
   /** Stores the revision in a Render that the set owns, and returns its name. */
   async store(client: KubeClient, id: string): Promise<string> {
     const object = { apiVersion: API_VERSION, kind: "ReleaseSetRevision", metadata: { name: id }, spec: this.inputs };
-    // The Render is almost always new. The empty status makes `putRender` create it without reading it first.
+    // Pass an empty status, so that `putRender` creates the Render without first checking whether it exists. That saves
+    // a request, because the Render is almost always new.
     const owner = { kind: "ReleaseSet", metadata: this.set.metadata, status: {} };
     return (await putRender(client, owner, id, [object as unknown as Unstructured])).renderRef;
   }

@@ -48,7 +48,10 @@ export interface SourceProblem {
 /** Pins by the keys of {@link listPinKeys}. */
 export type SourcePins = ReadonlyMap<string, SourcePin | SourceProblem>;
 
-/** Lists the values of the pins, and the snapshots that are being fetched for them. */
+/**
+ * Lists the `value` of each resolved pin, such as a chart version. For a pin whose commit is still being fetched, it
+ * lists the name of the GitRepository that fetches it.
+ */
 export function listPinnedValues(pins: SourcePins): string[] {
   return [...pins.values()].flatMap((pin) => "value" in pin ? pin.value : pin.snapshot ?? []);
 }

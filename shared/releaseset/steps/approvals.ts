@@ -53,8 +53,9 @@ export function recordStepDigests(context: StepContext): void {
     const releases = [...own, ...listGuarded(context, later)].flatMap(({ cluster, members }) =>
       members.map(({ item, digest = entry.revision }) => `${cluster} ${item} ${digest}`)
     );
-    // If there are no Releases to compare, hash the revision ID. Otherwise all revisions would have the same digest,
-    // and a cluster that joins later could get a revision that nobody has reviewed.
+    // If the step's gates apply to no Release, hash the revision ID instead. Otherwise all revisions would have the
+    // same digest, so one approval would be valid for all, and a cluster that joins later could get an unreviewed
+    // revision.
     const content = releases.sort().join() || entry.revision;
     entry.stepDigests = { ...entry.stepDigests, [status.step]: sha256(content).slice(0, 12) };
   }

@@ -139,8 +139,10 @@ export class ClusterRecords {
         unproven: unproven || undefined,
         rolledBack,
         failure: failure && { revision: failure.revision, step: failure.step, rolledBack: failure.rolledBack },
-        // No gates apply to a cluster that has left the set. It keeps its hold only so that it starts no withdrawn
-        // revision, and no revision at all while the set is paused.
+        // Drop the hold of a cluster that the ReleaseSet no longer selects, because promotion gates no longer apply to
+        // it. Keep the hold in two cases: while the ReleaseSet is paused, so that the cluster starts no rollout, and
+        // while the hold names a revision that the ReleaseSet has stopped deploying, so that the cluster does not start
+        // that one.
         hold: selected.has(name) || spec?.suspend || hold?.revisions.some((id) => !valid.has(id)) ? hold : undefined,
       });
       if (!groups.has(text)) groups.set(text, { clusters: {}, ...JSON.parse(text) });

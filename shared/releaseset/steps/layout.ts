@@ -34,8 +34,8 @@ export function listUnknownClusters({ set, selected }: { set: ReleaseSet; select
 const layouts = new WeakMap<ReleaseSet["spec"], string>();
 
 /**
- * Returns a digest of the layout, which is the part of the spec that assigns clusters to steps. A change restarts the
- * rollout at step 1. The names, soak periods, approvals and checks of steps are not part of it.
+ * Returns a digest of the layout, which is the part of the spec that assigns clusters to steps. If the digest changes,
+ * the rollout restarts at step 1. The layout does not include the names, soak periods, approvals and checks of steps.
  */
 export function digestLayout({ spec }: ReleaseSet): string {
   if (layouts.has(spec)) return layouts.get(spec)!;

@@ -239,8 +239,9 @@ export class StepRecord {
     if (!entry || (entry.result === result && !message)) return;
     if (entry.result !== result) entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
     const describesResult = entry.trigger === "Promotion" || (entry.trigger === "Pin" && entry.result === "Failed");
-    // `stall` remembers a failure while it is retried. `Overdue` is cleared when the entry is superseded, because a
-    // rollout that was only slow says nothing about the next revision.
+    // When a failed history entry is retried, its result becomes Progressing again, so keep the failure in `stall`.
+    // When a newer revision supersedes the entry, clear `Overdue`, because a rollout that was only slow says nothing
+    // about the next revision.
     if (entry.result === "Failed" && result === "Progressing") entry.stall = "Failed";
     if (result === "Superseded" && entry.stall === "Overdue") delete entry.stall;
     entry.result = result;

@@ -1,6 +1,6 @@
 /**
- * Records in a step's history why its rollout is stalled, so that a rollback of a later step can end at a healthy
- * version.
+ * Records in a ReleaseSet step's history why the rollout of a revision is stalled, for example because its Pods are
+ * failing. A rollback of a later step uses this to find a healthy revision at which it can end.
  * @module
  */
 import type { SetHistoryEntry } from "../../api/mod.ts";
@@ -13,8 +13,8 @@ import { hasClusterRolledOut, participates, type StepResult } from "./context.ts
 const OVERDUE_MS = 120_000;
 
 /**
- * Sets `stall` in the step's current history entry. Call it after the step's state is decided. A superseded entry is no
- * longer updated, so it keeps its last value.
+ * Sets `stall` in the step's current history entry. Call it after the step's state is decided. Once a newer revision
+ * has started in the step, the older entry is no longer updated and keeps its last `stall`.
  */
 export function recordStall(result: StepResult): void {
   const { entry } = result.context.record;

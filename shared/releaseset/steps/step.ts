@@ -142,7 +142,8 @@ function planPin(context: StepContext, pin: StepPin): StepResult {
     const stored = records.get(cluster);
     const { passed } = stored;
     records.revokeAfter(cluster, locatePin(pin, passed, record.revision!.sequence));
-    // If a rollback skips several revisions, record each of them as rolled back, as one rollback after another would.
+    // If a rollback goes back by more than one revision, also record the revisions in between as rolled back. Rolling
+    // back one revision at a time would do the same.
     const skipped = passed.slice(stored.unproven ? 0 : 1, passed.length - stored.passed.length);
     if (pin.rollbackTo !== undefined) addRolledBack(stored, skipped.map(({ revision }) => revision));
   }

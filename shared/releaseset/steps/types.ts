@@ -41,13 +41,13 @@ export interface RolloutState {
   podsUnknown?: string | undefined;
   /** Whether a workload has no ready Pod. */
   isDown?: boolean | undefined;
-  /** Whether Pods of a workload or a hook crash, or cannot be created, scheduled, started or made ready. */
+  /** Whether a workload or a hook has Pods that crash, or that cannot be created, scheduled, started or made ready. */
   hasFailingPods?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /**
-   * Set while Flagger or Argo Rollouts waits on purpose, or while a lost node blocks an update. The rollout's timeout
-   * does not end such a wait.
+   * Set while Flagger or Argo Rollouts has deliberately paused an update, as at a canary step, or while a lost node
+   * blocks an update. The rollout's timeout does not end such a wait.
    */
   controllerWait?: { message: string; isTimed: boolean; isForNode?: boolean } | undefined;
   /** How the live objects differ from the Render. `isInPods` means that a workload runs another Pod template. */
@@ -60,8 +60,8 @@ export interface RolloutState {
   /** Whether the Release waits for a manual sync. It still runs its previous revision, so it is not unavailable. */
   awaitsSync?: boolean | undefined;
   /**
-   * Whether the Release waits for a manual sync because it would change the objects of another Release, which the hub
-   * does not have.
+   * Whether the Release waits for a manual sync because it would change objects that are labeled as belonging to
+   * another Release, and that Release does not exist in Convoy.
    */
   overwrites?: boolean | undefined;
   /** Why the update is not running: it has failed and is being retried, or it waits for something else. */
@@ -86,7 +86,7 @@ export interface Workload {
   hasPods: boolean;
   /** Whether an autoscaler has set the number of Pods. */
   isScaled?: boolean;
-  /** A digest of its Pod template, if a rollout has created or changed that template and no Pod of it has run. */
+  /** A digest of the workload's Pod template, if a rollout has created or changed it and no Pod has run with it. */
   untestedTemplate?: string | undefined;
 }
 
@@ -119,7 +119,10 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   problem?: { reason: string; message: string };
   /** Whether a user has pinned or rolled it back, or holds it after a failure. */
   isRejected?: boolean | undefined;
-  /** Whether a pause is the Release's only hold. A pause leaves the objects on its cluster as they are. */
+  /**
+   * Whether `convoy pause` is all that keeps the Release from rolling out. A pause leaves the objects on its cluster as
+   * they are.
+   */
   isOnlyPaused?: boolean | undefined;
   /** Whether the revision creates the Release, or changes its `dependsOn` or `clusterWave`. */
   changesOrder?: boolean | undefined;

@@ -44,8 +44,8 @@ export type FileFilter = (path: string, digest: string | undefined) => boolean;
 /** Looks up the files of an artifact. A trailing slash or `.` in the path of a directory is ignored. */
 export interface ArtifactIndex {
   /**
-   * Identifies the whole set of files, so that a digest can hash this string instead of listing them all. The two
-   * methods give different digests, so this field is set only where digests are never stored.
+   * Identifies the whole set of files. If it is set, a digest of the files hashes this string instead of each file's
+   * entry, which is faster but gives a different digest. So set it only where digests are never stored.
    */
   readonly identity?: string;
   file(path: string): ArtifactFile | undefined;
@@ -57,8 +57,8 @@ export interface ArtifactIndex {
 /** Stores artifacts by digest. A partially written artifact is never visible. */
 export interface ArtifactStore {
   /**
-   * Advice for error messages on how to get the files of a submodule that was not fetched. It is set if the artifacts
-   * do not come from a GitRepository.
+   * Advice that error messages give on how to get the files of a submodule that was not fetched. It is set only for a
+   * store whose files come from somewhere other than a GitRepository, such as a local clone.
    */
   readonly submoduleFix?: string | undefined;
   has(digest: string): Promise<boolean>;

@@ -18,7 +18,7 @@ export class MemoryArtifactStore extends TreeStore implements ArtifactStore {
 
   /**
    * Stores a list of files without their content, which is read on demand. Returns the artifact's digest.
-   * @param identity values that uniquely identify the tree. If set, they are hashed instead of all its entries
+   * @param identity values that uniquely identify the list. If set, the digest is a hash of them instead of all files
    */
   putTree(tree: Tree, identity?: unknown[]): string {
     const digest = identity ? `sha256:${sha256(JSON.stringify(identity))}` : treeDigest(tree.entries);

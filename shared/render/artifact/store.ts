@@ -128,8 +128,8 @@ export class DiskArtifactStore extends TreeStore implements ArtifactStore {
 
   protected override readContent(hash: string, ref?: ArtifactRef, size?: number): Promise<Uint8Array> {
     return this.#readBlob(hash, size).catch(async (error) => {
-      // Repair the artifact by downloading it again now. A call of `files` would repair it too, but callers cache their
-      // file lists and may retry without that call.
+      // Repair the damaged artifact by downloading it again now. The method `files` would repair it too, but callers
+      // cache its result, so they may retry the read without calling it.
       if (error instanceof ArtifactError && ref?.url) await this.#downloadTree(ref).catch(() => {});
       throw error;
     });
@@ -227,8 +227,9 @@ export class DiskArtifactStore extends TreeStore implements ArtifactStore {
     if (cached) return cached;
     const removals = this.#removals;
     const tree = await this.#readTree(digest);
-    // Verify the blobs when a tree is first loaded. Source controllers load their artifacts at startup, so they refetch
-    // a damaged one at once. If the damage were found only when a file is read, the repair would come much later.
+    // Verify the content of an artifact's files when its file list (`tree`) is first loaded. Source controllers load
+    // their artifacts at startup, so they refetch a damaged one at once. If the damage were found only when a file is
+    // read, the repair would come much later.
     const isDamaged = tree && !this.#known.has(digest) && !await this.#blobs.verify(tree.entries);
     if (isDamaged && !this.#known.has(digest)) await this.#removeTree(digest);
     // The file may have been removed after it was opened.

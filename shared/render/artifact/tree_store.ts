@@ -86,7 +86,7 @@ export abstract class TreeStore {
     return readSkippedSubmodules(found && "file" in found ? this.#file(ref, tree, found.file) : undefined);
   }
 
-  /** Returns a string with the path and digest of each file that is reached through a symlink. */
+  /** Returns one string for each file that is reached through a symlink. It contains the file's paths and digest. */
   #describeLinked(ref: ArtifactRef, tree: Tree): Set<string> {
     const files = [...this.#listPlain(ref, tree, tree.links), ...this.#listLinked(ref, tree, tree.links)];
     return new Set(files.map(({ path, linkedAt, digest }) => [path, linkedAt, digest].join("\0")));

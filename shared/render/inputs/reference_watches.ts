@@ -62,8 +62,8 @@ export class ReferenceWatches {
   }
 
   /**
-   * Returns a version string that changes whenever the watch reports a change of the object. Returns "absent" if the
-   * object does not exist, and "unknown" if there is no working watch.
+   * Returns a string that changes whenever this class's watch sees the object change. Returns "absent" if the object
+   * does not exist, and "unknown" if its watch is missing, has not synced yet or has been lost.
    */
   getVersion(object: WatchedObject): string {
     const { informer } = this.#scopes.get(scopeId(object)) ?? {};

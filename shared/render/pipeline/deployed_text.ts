@@ -1,6 +1,6 @@
 /**
- * Keeps the deployed value of a string field if a new render differs from it only in line breaks that depend on the
- * tool or version that rendered it.
+ * Keeps the deployed value of a string field if the new value differs only in line breaks that come from the renderer.
+ * Helm 3, Helm 4 and Convoy can render the same YAML block scalar with different line breaks.
  * @module
  */
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
@@ -9,9 +9,11 @@ import type { RenderedRelease } from "./render.ts";
 import { reprintFolded, trimBreak } from "./kustomize/folded_scalars.ts";
 
 /**
- * Removes the final newline of a string if the deployed value lacks it and the string ends a template. Helm and Convoy
- * add a newline to each document, which becomes part of a block scalar at its end. With a post-renderer, which Flux
- * always uses, Helm 4 parses the document before it adds the newline.
+ * Removes the final newline of a string if the deployed value lacks it and the string is the last text in its template.
+ *
+ * Helm and Convoy append a newline to each YAML document. If the document ends with a block scalar, that newline
+ * becomes part of the string. An object that Flux has deployed can lack it: Flux always uses a post-renderer, and Helm
+ * 4 then parses the document before it appends the newline.
  */
 export function keepFinalNewlines(rendered: RenderedRelease, deployed: readonly Unstructured[]): RenderedRelease {
   const endings = new Set(rendered.outputs[0]?.manifests.map(({ text }) => getLastLine(text)).filter(Boolean));
@@ -23,8 +25,9 @@ export function keepFinalNewlines(rendered: RenderedRelease, deployed: readonly 
 }
 
 /**
- * Keeps the deployed value of a folded scalar (`>`) if the new value differs only by the blank lines that go-yaml adds.
- * Helm 4 adds them twice, Helm 3 adds them once, and Convoy 0.5.0 added none.
+ * Keeps the deployed value of a folded scalar (`>`) if the new value differs only by extra blank lines. go-yaml adds
+ * such lines each time it parses and prints the scalar. That happens twice in Helm 4 and once in Helm 3, and did not
+ * happen in Convoy 0.5.0.
  */
 export function keepFolds(objects: Unstructured[], deployed: readonly Unstructured[]): Unstructured[] {
   return mergeTexts(objects, deployed, (text, old) => {

@@ -1,4 +1,8 @@
-/** Compares a chart with Helm's record of the revision that another tool has deployed. @module */
+/**
+ * Compares a rendered chart with the release record that Helm stores on the cluster, for a chart that was deployed by
+ * Helm or Flux and not by Convoy.
+ * @module
+ */
 import { unlessThrown } from "../../base/errors/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import { canonicalJson, equalJson, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
@@ -16,7 +20,7 @@ import type { JobRenderer } from "./job_renderer.ts";
 
 /**
  * Whether the job's Helm values differ from those in Helm's release record. Comparing the rendered objects is not
- * enough, because a preserved salted hash would hide a changed password.
+ * enough: Convoy can reuse a deployed `bcrypt` hash, so the objects can be equal although the password has changed.
  */
 export function hasOtherValues(record: JsonObject | undefined, { job, settings }: ChartJob): boolean {
   if (!record?.config) return false;
@@ -30,10 +34,12 @@ export function hasOtherValues(record: JsonObject | undefined, { job, settings }
 }
 
 /**
- * Selects `.Release.Revision` for a Release that observes or takes over a Helm release: either Helm's current revision
- * number or `upgrade`. A takeover keeps Helm's number only if the resulting objects equal those in Helm's record. An
- * observing Release keeps it unless an object with the number in its name has changed, because Helm will never update
- * that object.
+ * Selects `.Release.Revision` for a chart that Helm has installed, and that Convoy now only observes or starts to
+ * deploy.
+ * - If the objects at Helm's current revision number equal those in Helm's record, it selects that number.
+ * - Otherwise a Release that deploys gets `upgrade`, the number of the next revision.
+ * - A Release that only observes still gets Helm's number, unless an object with that number in its name, such as the
+ *   Job `migrate-7`, has changed. Helm would never update that object, but create one with the next number.
  */
 export async function selectRevision(
   renderer: JobRenderer,

@@ -29,13 +29,16 @@ export interface RenderContent extends RenderFacts {
   /** Unset if they are unknown, as for a chart that version 0.4.0 has rendered. */
   clusterValues?: readonly ClusterValue[] | undefined;
   /**
-   * The Secrets that have generated values. Unset if the Render has no charts with Secrets, or if it was made by Convoy
-   * 0.5.0 or earlier.
+   * The Secrets with values that a chart has generated, such as random passwords. Unset if the manifests have no
+   * Secrets from a chart, or were rendered by Convoy 0.5.0 or earlier.
    */
   generatedSecrets?: readonly GeneratedSecret[] | undefined;
   /** The digest of the Helm values. It is set for a chart that generates values, such as random passwords. */
   valuesDigest?: string | undefined;
-  /** What the next conversion of a following root needs if a build fails. */
+  /**
+   * For a Release that converts an Argo CD or Flux repository, a summary of each application's last successful build.
+   * The next conversion uses it if a commit breaks that build.
+   */
   outlines?: string | undefined;
 }
 
@@ -53,7 +56,10 @@ export interface ResolvedRender extends RenderContent {
   action?: "Install" | "Upgrade";
 }
 
-/** Where a render finds the earlier generated values, and which of them it keeps. */
+/**
+ * Where a render finds the values that the chart generated earlier, such as random passwords, and which of them it
+ * reuses.
+ */
 export interface GeneratedSource {
   earlier: EarlierObject;
   keeps: KeptValues;
@@ -81,13 +87,19 @@ export interface ResolveContext {
   needsChartOutput?(sourceDigest: string): Promise<boolean>;
   /** The objects of the active Render, if `load` withholds it. Only their identities affect the result. */
   deployed?: readonly Unstructured[] | undefined;
-  /** Returns the secret key for the configuration digests on Pod templates. Only a Convoy server has the key. */
+  /**
+   * Returns the secret key for hashing ConfigMap and Secret data into the Pod template annotations that restart a
+   * workload. Only a Convoy server has the key.
+   */
   getDigestKey?: (() => Promise<string>) | undefined;
   /** The objects whose configuration digests are kept, instead of the active Render's. */
   digestBase?: { objects: readonly Unstructured[]; isStandIn?: boolean } | undefined;
   /** Whether the job and the engines have placeholders instead of Secret data. */
   hasPlaceholders?: boolean;
-  /** Supplies the generated values, instead of the active Render and the cluster. */
+  /**
+   * Supplies the earlier values of functions such as `randAlphaNum`. By default, they come from the Release's current
+   * manifests and from the cluster.
+   */
   generatedSource?: GeneratedSource | undefined;
   /** Loads a stored Render. Returns undefined if it no longer exists. */
   load(renderRef: string): Promise<RenderContent | undefined>;
@@ -118,8 +130,8 @@ export class JobRenderer {
     const operation = `read the generated values of ${object.kind} "${object.metadata.name}"`;
     const { reader } = this.context;
     const result = await reader.readLive(object);
-    // The install itself may grant the Release's account its permissions. So if the read is forbidden, use the
-    // Cluster's credentials to check whether the object is simply missing.
+    // If the Release's ServiceAccount may not read the object, use the Cluster's credentials to check whether the
+    // object is simply missing. Before the first install, the RBAC rules that allow the read may not be applied yet.
     const isMissing = result.state === "Failed" && result.isForbidden &&
       (await reader.readLive(object, { isProbe: true })).state === "NotFound";
     return isMissing ? undefined : requireRead(result, operation);
@@ -197,7 +209,9 @@ export class JobRenderer {
     );
   }
 
-  /** Like {@link render}, but with another source of generated values. The result is not cached. */
+  /**
+   * Like {@link render}, but takes earlier random values, such as passwords, from `source`. The result is not cached.
+   */
   async renderFrom(revision: number, source: GeneratedSource | undefined): Promise<RenderedRelease> {
     const active = this.active?.objects ?? [];
     const { engines, reader, deployed = active, hasPlaceholders, digestBase } = this.context;

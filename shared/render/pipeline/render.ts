@@ -61,8 +61,8 @@ interface RenderedObjects {
   /** The engine's output for each chart. */
   outputs: HelmOutput[];
   /**
-   * Whether the Release was converted from Argo CD or Flux, and has folded scalars (`>`) that its original tool
-   * changes.
+   * Whether the render has reproduced the bug by which Argo CD or Flux alters line breaks in folded YAML scalars (`>`).
+   * That applies only to a Release that was converted from one of these tools.
    */
   hasReprinted?: boolean | undefined;
 }
@@ -75,14 +75,17 @@ export interface RenderedRelease
   dependsOnTarget: boolean;
   /** Whether the chart called `lookup` for Secrets. */
   looksUpSecrets: boolean;
-  /** The keys of Secrets whose generated values later upgrades keep. */
+  /** The keys in Secrets' data that hold a generated value, such as a random password, which later upgrades keep. */
   keptKeys: readonly GeneratedKey[];
 }
 
 interface ReleaseTools extends RenderTools {
   /** If set, generated values are taken from the earlier version of each object. */
   earlier?: EarlierObject | undefined;
-  /** Which generated values are taken from `earlier`. @default "All" */
+  /**
+   * Which generated values, such as random passwords, are copied from the objects that `earlier` returns.
+   * @default "All"
+   */
   keeps?: KeptValues | undefined;
   /** Reproduces `helm.keepGenerated` of version 0.1.0, which took whole fields and checksums from the last Render. */
   previous?: () => Promise<readonly Unstructured[] | undefined>;

@@ -116,7 +116,8 @@ export async function keepCreatedObjects(
 }
 
 /**
- * Keeps the deployed checksums of the unchanged Secrets that the chart looks up. See {@link keepInstallChecksums}.
+ * Keeps the deployed checksum of each Secret that the chart reads with `lookup`, if the Secret's data is unchanged, so
+ * that workloads do not restart needlessly. See {@link keepInstallChecksums}.
  * @param stored the deployed objects. If unset, the objects that an earlier Release left on the cluster are used
  * @param isByHelm whether Helm deployed the chart last. If so, the live objects are used instead of `stored`
  */
@@ -145,8 +146,8 @@ export async function keepLookupChecksums(
 }
 
 /**
- * Reads the live version of each manifest, and returns it with the manifest's metadata. Returns nothing unless Convoy
- * or Helm has applied one of the Secrets that the chart looks up.
+ * Returns the live object for each manifest, with its `metadata` replaced by the manifest's. Returns an empty list
+ * unless Convoy or Helm has applied one of the Secrets that the chart reads with `lookup`.
  */
 async function readInherited(
   manifests: readonly Unstructured[],

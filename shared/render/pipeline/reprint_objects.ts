@@ -1,6 +1,6 @@
 /**
- * Changes folded scalars (`>`) as Argo CD or Flux does, so that a converted Release deploys the same strings as that
- * tool.
+ * Reproduces a bug of Argo CD and Flux, which add or remove line breaks in some folded YAML scalars (`>`). A Release
+ * that was converted from one of these tools then deploys the same strings as the tool did.
  * @module
  */
 import { posix } from "node:path";
@@ -14,8 +14,8 @@ import { listFolded, listFoldedInCharts, reprintFolded, trimBreak } from "./kust
 import { KUSTOMIZATION_NAMES } from "./kustomize/kustomization_file.ts";
 
 /**
- * Changes the folded scalars of a converted application as its tool does. They are recognized by their text, so one that
- * a JSON patch has already changed is not changed again.
+ * Alters the line breaks of folded scalars as Argo CD or Flux would, if the Release was converted from that tool. A
+ * scalar is recognized by its text in the source files, so one that a JSON patch has already altered is left alone.
  */
 export function reprintObjects(
   job: RenderJob,
@@ -38,7 +38,10 @@ export function reprintObjects(
   return { objects: reprinted, hasReprinted: true };
 }
 
-/** Returns the folded scalars that Argo CD or Flux changes, grouped by whether go-yaml writes them once or twice. */
+/**
+ * Returns the folded scalars that Argo CD or Flux alters, grouped by whether the tool passes them through go-yaml once
+ * or twice. Each pass can alter the line breaks again.
+ */
 function findReprinted(job: RenderJob, outputs: readonly HelmOutput[]): Record<"once" | "twice", Set<string>> {
   const { convertedKind } = job;
   if (convertedKind === undefined) return { once: new Set(), twice: new Set() };
@@ -53,7 +56,7 @@ function findReprinted(job: RenderJob, outputs: readonly HelmOutput[]): Record<"
     ),
     ...isChart ? [] : listFoldedInCharts(outputs),
   ]);
-  // Helm 4 writes the manifests for Flux's post-renderer, which writes them again.
+  // A Flux HelmRelease's manifests pass through go-yaml twice: first in Helm 4, and then in Flux's post-renderer.
   const twice = new Set(isChart && convertedKind === "HelmRelease" ? listFoldedInCharts(outputs) : []);
   return { once, twice };
 }

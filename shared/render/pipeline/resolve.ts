@@ -74,7 +74,10 @@ class Resolver {
   #isRenamed = false;
   #isTakeover = false;
   #repeatsLookups = false;
-  /** The source of the generated values that another tool has deployed. It is set while renders must reuse them. */
+  /**
+   * Supplies the random values, such as passwords, that Helm, Argo CD or Flux has deployed. While it is set, renders
+   * reuse those values.
+   */
   #deployedSource: GeneratedSource | undefined;
 
   constructor(readonly job: RenderJob, readonly context: Context, readonly active: ActiveRender | undefined) {
@@ -110,9 +113,9 @@ class Resolver {
   }
 
   /**
-   * Renders the chart with the Helm revision and the generated values that another tool has deployed. This is for a
-   * Release that observes or takes over that tool's application. Returns undefined if the tool has not deployed the
-   * chart since the Release last did.
+   * Renders the chart with the Helm revision number and the random values that Helm, Argo CD or Flux has deployed. This
+   * is for a Release that only observes that tool's application, or is starting to deploy it. Returns undefined if the
+   * tool has not deployed the chart, or if this Release has deployed it more recently.
    */
   async #resolveDeployedByTool(next: number): Promise<ResolvedRender | undefined> {
     const { job, active, context: { release: { spec } } } = this;
@@ -186,7 +189,8 @@ class Resolver {
     const { active } = this;
     if (!active) return undefined;
     if (await this.#wouldUndoRotation(active)) {
-      // If only a Secret was rotated on the cluster, render again but keep all other generated values.
+      // A Secret was changed on the cluster, so the chart must be rendered again. If its inputs are the same, keep all
+      // other generated values, such as certificates, so that nothing else changes.
       this.#repeatsLookups = this.#isSameJob(active);
       if (this.#repeatsLookups) this.#renderer.clear();
       return undefined;
@@ -211,8 +215,9 @@ class Resolver {
   }
 
   /**
-   * Whether a new render differs from the active Render only in generated values that an upgrade would renew, such as
-   * certificates. Returns false if the chart version or the Helm values have changed, because Flux upgrades then too.
+   * Whether `rendered` differs from the Release's current manifests only in generated values that an upgrade would
+   * renew, such as certificates. Returns false if the chart version or the Helm values have changed, because such a
+   * change must cause an upgrade, as it does in Flux.
    */
   async #onlyRenews(rendered: RenderedRelease, active: ActiveRender): Promise<boolean> {
     const { job } = this;
@@ -221,8 +226,8 @@ class Resolver {
     if (rendered.isDeterministic || source?.keeps !== "Secrets") return false;
     if (chart && chart.version !== readChartVersion(job)?.version) return false;
     if (active.valuesDigest && active.valuesDigest !== digestValues(rendered)) return false;
-    // Compare the digest of a render without cluster access first. The next Render needs that digest anyway, and for
-    // most upgrades it saves the extra render below.
+    // First compare the digests of renders without cluster access, which detects most real changes and saves the extra
+    // render below. It costs nothing, because that digest is needed anyway to store the new manifests.
     if (job.type === "Helm" && inputs?.offline && inputs.offline !== hash(await this.#renderer.renderOffline(job))) {
       return false;
     }
@@ -333,9 +338,10 @@ class Resolver {
   }
 
   /**
-   * Finds a stored Render to reuse: the one that a pin replaced, or the one that `status.next` previews. Reusing it
-   * deploys its generated values instead of new ones. A Render that depends on the cluster may be stale, so it is
-   * reused only if it has the same objects as `rendered`, or the same preserved Secret values.
+   * Finds a stored Render (snapshot of manifests) to reuse, so that its random values are deployed instead of new ones.
+   * The candidates are the newest Render, which `convoy pin` may have replaced with an older one, and the pending
+   * Render in `status.next`. If the chart reads from the cluster, a candidate may be stale. It is then reused only if
+   * it has the same objects as `rendered`, or the same values in the Secret keys that upgrades keep.
    */
   async #findStored(
     rendered: RenderedRelease,
@@ -352,8 +358,8 @@ class Resolver {
     for (const candidate of candidates) {
       const stored = candidate && await this.context.load(candidate.renderRef);
       if (!candidate || !stored) continue;
-      // A Render that was made while observing lacks the configuration digests with which the takeover restarts
-      // workloads, so skip it if the digests differ.
+      // If the Release has had `observeOnly`, skip stored manifests whose digests of ConfigMap and Secret data differ.
+      // Manifests rendered in that mode lack the annotations that restart workloads once Convoy starts to deploy.
       if (this.#status.observedSince && !haveSameDigests(rendered.objects, stored.objects)) continue;
       const isSameJob = stored.inputs === this.#renderer.atRevision(candidate.rollout).digest;
       const isUsable = isSameJob && (!rendered.dependsOnTarget || this.#keepsSameValues(rendered, stored));
@@ -365,8 +371,8 @@ class Resolver {
   }
 
   /**
-   * Whether the stored Render has the same values as the new render for all Secret keys that have an earlier value.
-   * With the same inputs, the two then differ at most in secrets that are generated for the first time.
+   * Whether the stored manifests and the new render agree on every Secret key whose value was copied from an earlier
+   * deployment. With the same inputs, they then differ at most in secrets that are generated for the first time.
    */
   #keepsSameValues({ objects, outputs, keptKeys }: RenderedRelease, stored: RenderContent): boolean {
     if (this.#selectEarlierSource()?.keeps !== "Secrets" || outputs.some(({ lookups }) => lookups.length > 0)) {
@@ -378,14 +384,15 @@ class Resolver {
   }
 
   /**
-   * Returns a source of earlier objects that extends `find`. It adds to each Secret the generated values that a commit
-   * has replaced or removed, whether it removed one key or the whole Secret.
-   * @param rows the Renders to search for such values
+   * Wraps `find`, which returns the earlier version of an object. For a Secret, the wrapper also supplies the generated
+   * values, such as passwords, that a commit has since replaced or removed, with their key or with the whole Secret.
+   * @param rows the stored Renders (snapshots of manifests) to search for such values
    */
   #withLastValues(find: EarlierObject, keeps: KeptValues, rows = this.#status.renders ?? []): GeneratedSource {
     const sources = { ...this.context, rows };
-    // Restore replaced values only if this render keeps the values that any upgrade keeps. A Render does not record
-    // whether a user replaced a value or an upgrade renewed it, so a render that keeps more could undo a renewal.
+    // Restore a replaced value only if `keeps` is no more than what every upgrade of this Release keeps. Stored
+    // manifests do not record whether a user replaced a value or an upgrade renewed it, as with a certificate. A render
+    // that keeps more than usual could therefore undo a renewal.
     const keepsAsUsual = keeps === "Secrets" || this.job.settings.helm?.keepGenerated;
     const earlier: EarlierObject = async (object) => {
       const found = await find(object);
@@ -430,7 +437,8 @@ class Resolver {
     if (setting || this.#repeatsLookups) return this.#withLastValues(earlier, "All");
     if (state === "Installing" || this.#isRenamed) return this.#withLastValues(live, "All", []);
     if (setting === undefined) return this.#withLastValues(earlier, this.#isTakeover ? "AllIfValid" : "Secrets");
-    // Under Argo CD's rules, an upgrade applies the install hooks again, so keep the values that they generated.
+    // With `render.argocd`, keep the generated values in Helm's install hooks, because an upgrade applies those hooks
+    // again, as Argo CD does.
     const hasInstallSecret = this.active?.objects.some((one) => isSecret(one) && isInstallOnlyHook(one));
     if (!this.job.settings.argocd || !hasInstallSecret) return undefined;
     return { earlier: async (object) => isInstallOnlyHook(object) ? await earlier(object) : undefined, keeps: "All" };

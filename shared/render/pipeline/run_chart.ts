@@ -33,11 +33,14 @@ export interface RenderTools {
   reader?: TargetReader | undefined;
   /** For each chart of the job, the values that generator calls such as `randAlphaNum` return instead of new ones. */
   replay?: readonly (readonly GeneratedValue[])[] | undefined;
-  /** Returns the last generated values of a Secret, in base64, including those that it no longer has. */
+  /**
+   * Returns the values that the chart last generated for a Secret, in base64, even for keys that the Secret no longer
+   * has.
+   */
   findLastValues?: ((secret: Unstructured) => Promise<ReadonlyMap<string, string>>) | undefined;
   /**
-   * Returns the generated values, in base64, that were overwritten in the live Secret. A `lookup` returns these instead
-   * of the live values.
+   * Returns the generated values, in base64, that an unsuccessful rollout has overwritten in the live Secret with
+   * values from the chart's inputs. A `lookup` returns the generated values instead of the live ones.
    */
   findReplacedValues?: ((secret: Unstructured) => Promise<ReadonlyMap<string, unknown>>) | undefined;
 }
@@ -104,9 +107,9 @@ async function withReplacedValues(
 }
 
 /**
- * Adds to the `lookup` responses the generated keys that their Secrets no longer have, because some charts reject an
- * upgrade without their password. Use it only if the chart fails without those keys, because another chart may create
- * its Secret only if the lookup finds none.
+ * Adds to each Secret in the `lookup` responses the generated keys that it once had, because some charts reject an
+ * upgrade if they cannot read their old password. Call it only after the chart has failed without those keys. Calling
+ * it always would break charts that create a Secret only if the lookup finds none.
  *
  * @returns whether a response has changed
  */

@@ -52,8 +52,8 @@ export class ShardCaches implements Shard, InformerFactory {
   #allTargets: Targets | undefined;
 
   /**
-   * @param shared provides the informers of all other resources
-   * @param connectAll creates the connections to the Clusters in `shared`
+   * @param shared provides the informers of the resources that are not divided among shards, and of all Clusters
+   * @param connectAll creates the connections to all Clusters, including those of other shards
    */
   constructor(
     private readonly group: string,

@@ -6,8 +6,8 @@ import type { Lease } from "../../kube/controller/mod.ts";
 export const LOOPS = ["drift", "health"] as const;
 export type LoopName = typeof LOOPS[number];
 /**
- * The names of all heartbeats. `release` is sent by the Release controller, and stands for the whole controller
- * manager. Only the API server monitors that one.
+ * The names of all heartbeats. The Release controller sends `release`, which is taken as a sign that the whole
+ * controller manager is running. Only the API server monitors `release`.
  */
 export const HEARTBEATS = [...LOOPS, "release"] as const;
 export type HeartbeatName = typeof HEARTBEATS[number];

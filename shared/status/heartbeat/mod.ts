@@ -1,7 +1,8 @@
 /**
- * Determines whether the stored results of the drift, health and release loops are current. A loop that has stopped
- * leaves its last results in the status, so each loop renews a Lease with a `HeartbeatSender`, and readers of the
- * results follow that Lease with a `HeartbeatMonitor`. See docs/reference/stale-results.md.
+ * Determines whether the results in a Release's status are current. Three loops write them: the drift loop (`InSync`),
+ * the health loop (`Healthy`) and the Release controller. A loop that has stopped leaves its last results in the
+ * status. So each loop renews a Lease with a `HeartbeatSender`, and readers of the results watch that Lease with a
+ * `HeartbeatMonitor`. See docs/reference/stale-results.md.
  *
  * @example Without a heartbeat, the results of a loop are stale.
  * ```ts

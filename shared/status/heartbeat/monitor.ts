@@ -1,7 +1,10 @@
 /**
- * Follows the heartbeats of the loops. Only a renewal that this process has seen happen counts, so the
- * clocks of other processes do not matter, and a restart does not make an old Lease look new.
- * The state is kept per bucket of Clusters, because each shard of the observer covers only its own buckets.
+ * Watches the Leases that the drift loop, the health loop and the Release controller renew as heartbeats. A renewal
+ * counts only if this process has seen the Lease change. So the clocks of other processes do not matter, and a restart
+ * does not make an old Lease look new.
+ *
+ * Clusters are divided into fixed buckets, and the observer can run as several replicas (shards) that each handle some
+ * of the buckets. The state is therefore kept per bucket.
  * @module
  */
 import { BUCKETS, clusterBucket, clusterKey, type Release } from "../../api/mod.ts";
@@ -26,7 +29,10 @@ const FAST_POLL_MS = 100;
 const FAST_POLLS = 30;
 /** After a failover, the previous holder's results count for this long after its last heartbeat. */
 const FAILOVER_MS = 50_000;
-/** After this long without a heartbeat from an unsharded observer, the monitor also reads the Leases of shards. */
+/**
+ * After this long without a heartbeat from an observer that handles all Clusters, the monitor also reads the Leases of
+ * observers that each handle only some (shards).
+ */
 const FALLBACK_MS = STALE_MS / 3;
 /** A confirmation that was not collected within this time must be requested again. */
 const CONFIRMATION_TTL_MS = 60_000;
@@ -80,8 +86,8 @@ export class HeartbeatMonitor {
 
   constructor(private readonly options: HeartbeatMonitorOptions) {
     this.#startedAt = options.clock.monotonic();
-    // A new monitor gives the release loop time to send a heartbeat before it reports an outage. That is safe, because
-    // no gate relies on this heartbeat.
+    // Assume that the Release controller has just sent a heartbeat, so that a new monitor does not report an outage at
+    // once. That is safe, because no rollout or promotion is allowed on the basis of this heartbeat.
     const release = createLoopState({ sentAfter: this.#startedAt, term: "", overdue: new Set() });
     this.#loops = { drift: createLoopState(), health: createLoopState(), release };
   }

@@ -26,13 +26,17 @@ interface Context {
   /** The inventory from the informer cache. */
   inventory: ReleaseInventory;
   entries: readonly CheckedEntry[];
-  /** The entries to keep although their objects are no longer monitored. */
+  /**
+   * The entries that get the drift state `Unknown`, instead of losing their drift result, although the drift loop no
+   * longer checks their objects.
+   */
   kept?: readonly EntryKey[];
 }
 
 /**
- * Writes new drift results. The stored results of the other entries are sent again, because server-side apply would
- * clear them if they were omitted. Entries without a `renderRef` are dropped, unless they are `kept`.
+ * Writes new drift results to the inventory. The stored results of the other objects are sent again, because
+ * server-side apply would clear them if they were omitted. The result of an object that the drift loop no longer checks
+ * is removed, unless the object is in `kept`.
  */
 export async function run({ writer, inventory: cached, entries: results, kept = [] }: Context): Promise<WriteResult> {
   const inventory = writer.writeCache.newest(cached);

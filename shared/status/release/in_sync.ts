@@ -1,4 +1,8 @@
-/** The only writer of a Release's `InSync` condition, `checkedRenderRef`, `rejection` and observed versions. The drift loop calls it. @module */
+/**
+ * The only writer of these parts of a Release's status: the `InSync` condition, `checkedRenderRef`, `rejection` and
+ * `versions.observed`. The drift loop calls it.
+ * @module
+ */
 import { type ObservedVersions, type Release, RELEASES, type ReleaseStatus } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import type { Condition } from "../../kube/client/mod.ts";

@@ -1,4 +1,8 @@
-/** The only writer of a Release's `toolObject`. The drift role calls it. @module */
+/**
+ * The only writer of a Release's `status.toolObject`, which holds the state of the application's Argo CD or Flux
+ * object. The drift role calls it.
+ * @module
+ */
 import { type Release, RELEASES, type ReleaseStatus } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { rfc3339 } from "../../base/runtime/mod.ts";

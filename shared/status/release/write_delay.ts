@@ -25,8 +25,8 @@ export const WRITE_DELAYS_MS = {
   /** The reset of entries that await pruning. Most are pruned, or reset together with other results, within this time. */
   unmonitoredEntries: 30_000,
   /**
-   * The delay of the first `Healthy` and `InSync` results while the first rollout has no objects yet. It starts once
-   * the `Applied` condition exists.
+   * How long the first write of `Healthy` or `InSync` may be delayed while the result is `Unknown`, because the first
+   * rollout has no objects yet. The delay starts once the `Applied` condition exists.
    */
   firstRollout: 60_000,
 } as const;

@@ -1,4 +1,4 @@
-/** Detects writes that the hub keeps rejecting, as opposed to failures that a retry fixes. @module */
+/** Detects writes that Convoy's API server keeps rejecting, as opposed to failures that a retry fixes. @module */
 import { shortenMessage } from "../../base/format/mod.ts";
 import { describeRejectedWrite } from "../../kube/client/mod.ts";
 
@@ -11,8 +11,8 @@ export class WriteFailures {
   readonly #streaks = new Map<string, { since: number; attempts: number }>();
 
   /**
-   * Counts a failed reconcile if its error is a rejected write. Returns a message for a condition once the hub has
-   * rejected the Release's writes for a while.
+   * Counts a failed reconcile if its error is a rejected write. Once Convoy's API server has rejected the Release's
+   * writes `MIN_ATTEMPTS` times and for `MIN_DURATION_MS`, it returns a message to show in the Release's status.
    * @param now the monotonic time
    */
   record(key: string, error: unknown, now: number): string | undefined {

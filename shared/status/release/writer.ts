@@ -102,8 +102,9 @@ export async function sendOwned(deps: WriterDeps, patch: OwnedPatch): Promise<Wr
   }
 }
 
-// A UID mismatch returns 409 for a deleted object, or 403 if the writer may not create it, and 422 for a recreated one.
-// Other errors use the same codes, so read the object to distinguish them.
+// Checks whether the write failed because the object was deleted or recreated. The patch carries the old UID, so a
+// deleted object gives 409, or 403 if the writer may not create it, and a recreated object gives 422. Other errors use
+// the same codes, so read the object to distinguish them.
 async function isReplaced(deps: WriterDeps, patch: OwnedPatch, error: unknown): Promise<boolean> {
   const { uid, name, namespace } = patch.body.metadata;
   if (!uid || !(hasReason(error, "Conflict", "Invalid", "Forbidden"))) return false;

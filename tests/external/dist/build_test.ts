@@ -37,7 +37,7 @@ Deno.test("the bundle is ASCII, has no path of the build machine and credits the
   assert.ok(!versions.has("fast-check"), "test dependencies are omitted");
 });
 
-/** Returns the code of the files and of all that they import statically. */
+/** Returns the code of the named files in the build, and of every file that they import statically, directly or not. */
 function readImportGraph(names: readonly string[]): string[] {
   const files = new Set(names);
   return Array.from(files.values(), (name) => {

@@ -52,7 +52,8 @@ Deno.test("the workflows run every suite, and every task that .ci/run calls", ()
   const words: string[] = read(".ci/run").replace(/^\s*#.*/gm, "").match(/(?<=task (-\S+ )?)[\w:]+|[\w:]+(?= --)/g)!;
   const required = Object.keys(config.tasks).filter((task) => /^test\b/.test(task) || words.includes(task));
   assert.ok(required.includes("generate"), "the tasks of .ci/run are recognized");
-  // These tasks are run by hand. The history replays need a large clone, and the soak test needs an idle machine.
+  // Only these tasks are not run in CI. The `test:history` tasks replay the commits of a large repository and need its
+  // clone, and the soak test needs an idle machine.
   assert.deepEqual(required.filter((task) => !called.has(task)), [
     "test:switch:soak",
     "test:history:flux",

@@ -1,4 +1,7 @@
-/** Tests the policy that limits the Secrets which the chart lets the controller manager create in aggregated mode. */
+/**
+ * Tests the admission policy in Convoy's Helm chart that limits which Secrets the controller manager can create. It
+ * applies in aggregated mode, in which Convoy's API is added to the host cluster through an APIService.
+ */
 import assert from "node:assert/strict";
 import { eventually } from "../../support/base/mod.ts";
 import { renderChart } from "../../support/chart/render.ts";

@@ -1,4 +1,6 @@
-/** Tests rollbacks across changes that a real control plane refuses to undo, and a simulated one does not. */
+/**
+ * Tests rollbacks of changes that a real control plane refuses to undo. A simulated cluster would allow undoing them.
+ */
 import assert from "node:assert/strict";
 import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
 import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts";

@@ -1,4 +1,7 @@
-/** Tests following Argo CD and Flux on a real control plane that was added with `convoy cluster add --read-only`. */
+/**
+ * Tests that Convoy follows an Argo CD or Flux repository, reporting on its applications without deploying them, on a
+ * real control plane that was added with `convoy cluster add --read-only`.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { NAMESPACES, type Release, RELEASES, type Secret, SECRETS } from "../../../shared/api/mod.ts";
@@ -48,8 +51,8 @@ for (const tool of ["argocd", "flux"]) {
           ? { path, prune: true, sourceRef: { kind: "GitRepository", name: "apps" }, ...more }
           : { project: "default", source: { repoURL: url, path }, destination: { server: LOCAL, namespace: SHOP } },
       );
-    // Builds an application that needs a Secret from the cluster. With Flux, the Secret supplies a variable. With Argo
-    // CD, Convoy reads the Secret that a chart has generated.
+    // Builds an application that Convoy can compare only by reading a Secret from the cluster. With Flux, the Secret
+    // supplies a variable. With Argo CD, the Secret has the random value that the chart has generated.
     const buildReader = (name: string, size: string): Record<string, string> => ({
       [`root/${name}.yaml`]: JSON.stringify(
         deploy(name, { postBuild: { substituteFrom: [{ kind: "Secret", name: "settings" }] } }),

@@ -1,4 +1,7 @@
-/** Tests how a rebuilt hub compares Git with live objects to which a real API server has added defaults. */
+/**
+ * Tests how a new Convoy installation, which replaces one whose data was lost, compares Git with live objects to which
+ * a real API server has added defaults.
+ */
 import assert from "node:assert/strict";
 import { NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";

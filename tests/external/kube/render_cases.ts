@@ -88,7 +88,7 @@ data:
   added: {{ .Capabilities.APIVersions.Has "demo.example/v1/Thing" | quote }}
   zone: {{ dateInZone "15:04 MST" (toDate "2006-01-02" "2024-07-01") "Europe/Berlin" | quote }}
 `,
-  /** More lines of `template`, whose output depends on Helm's minor version. */
+  /** Lines to append to `template`. They are separate because their output depends on Helm's minor version. */
   versioned: `  helm: {{ .Capabilities.HelmVersion.Version }} {{ .Capabilities.HelmVersion.KubeClientVersion }}
   versions: {{ without .Capabilities.APIVersions "" | sortAlpha | join " " }}
 `,

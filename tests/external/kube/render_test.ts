@@ -138,7 +138,8 @@ Deno.test(
     const files = {
       "Chart.yaml": "apiVersion: v2\nname: probe\nversion: 1.2.3\nappVersion: '4'\n",
       "values.yaml": VALUES.chart,
-      // Test the version-dependent lines only with the newest programs. conda-forge's Helm is older than the engine's.
+      // Test the lines that depend on Helm's version only in the run with the newest Kubernetes. The other runs use
+      // conda-forge's Helm, which is older than the Helm embedded in Convoy.
       "templates/a.yaml": VALUES.template + (kubernetesVersion() === "newest" ? VALUES.versioned : ""),
     };
     await mkdir(join(folder, "probe/templates"), { recursive: true });

@@ -1,4 +1,7 @@
-/** Tests which hooks run in a takeover from the real Helm, and from Jobs with a real API server's defaults. */
+/**
+ * Tests which hooks run when Convoy starts to deploy an application that is already installed. The cases use the real
+ * Helm, and existing hook Jobs to which a real API server has added defaults.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
@@ -34,14 +37,15 @@ Deno.test("the hooks of a takeover on a real control plane", async (t) => {
   await using real = await realCluster();
   await using system = await startSystem({ clusters: [] });
   const { client } = real;
-  // Convoy caches discovery for some seconds, so it would miss a kind that is installed between two steps.
+  // Install the Application CRD before the first test step. Convoy caches API discovery for some seconds, so it would
+  // miss a kind that is installed between two steps.
   await installKind(client, APPLICATIONS);
   await system.addCluster("c1", real.kubeconfigText);
   await system.repository.commit({ "README.md": "" });
   await system.addRepository();
   const createNamespace = async (): Promise<string> =>
     (await create(client, NAMESPACES, { name: `hooks-${crypto.randomUUID().slice(0, 8)}` })).metadata.name;
-  /** Returns the number of Jobs that the takeover runs. */
+  /** Lets a new Release take over the installed application, and returns the number of hook Jobs that Convoy runs. */
   const takeOver = async (name: string): Promise<number> => {
     await system.addRelease(name, { spec: { render: { targetNamespace: name } } });
     await system.untilRolledOut(name);

@@ -9,7 +9,9 @@ import { GitFixture } from "../../support/git/fixture.ts";
 import { readArtifact } from "../../support/sources/read_artifact.ts";
 import { startGitHttp } from "../../support/sources/git_http.ts";
 
-/** Lists the paths of the files that are read from Git. */
+/**
+ * An artifact store that records the path of each file written to it, which shows the files that were read from Git.
+ */
 class RecordingStore extends DiskArtifactStore {
   readonly written: string[] = [];
 
@@ -126,12 +128,12 @@ Deno.test("only the files that differ from the deployed artifact are downloaded 
     assert.deepEqual([result.base, result.merged], [base, merged]);
     return result.written;
   };
-  // The artifact is lost, or its commit is no longer in the history.
+  // The result must be the same if the deployed artifact is lost, or if its commit is no longer in the history.
   await check({ ...first.base, digest: `sha256:${"0".repeat(64)}` });
   await check({ ...first.base, revision: `main@sha1:${"1".repeat(40)}` });
   const server = await startGitHttp(git.folder, { protocol: "0" });
   await check(base, `${server.url}/repo.git`).finally(() => server.close());
-  // The server can no longer send this file.
+  // Delete the blob of the unchanged file `unread` from the Git server, to prove that the plan does not fetch it again.
   await Deno.remove(join(git.bare, "objects", unread.slice(0, 2), unread.slice(2)));
   assert.deepEqual(await check(first.base), ["a", "b", "a", "c"]);
 });

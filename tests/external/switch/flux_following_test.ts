@@ -331,7 +331,7 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
       return `${out}\n${err}`;
     };
     await convoy("pause cluster/prod");
-    // The status can show the switch as `InProgress` for up to a minute after the command has ended.
+    // The status can still show `convoy switch` as `InProgress` for up to a minute after the command has ended.
     await until(
       "the end of the switch",
       async () => (await listReleases()).every(({ status }) => status?.toolObject?.switch !== "InProgress"),

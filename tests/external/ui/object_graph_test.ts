@@ -62,7 +62,8 @@ Deno.test("the graph shows what goes wrong, and leads to its log and its diff", 
   });
 
   await step("a crashing Pod and a manual edit come first, without a reload", async () => {
-    // Wait for the Pods to be stable. An earlier crash would fail the rollout, and its retry would revert the edit.
+    // Let the Pods become stable before making one crash. An earlier crash would fail the rollout, and the rollout's
+    // retry would revert the manual edit of the ConfigMap below.
     await eventually(
       async () => (await system.inventory("shop")).inventory?.every(({ pods }) => !pods || pods.phase === "Stable"),
       { timeout: 120_000, every: 500, on: "the Pods have stayed up" },

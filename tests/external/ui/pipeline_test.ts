@@ -1,4 +1,4 @@
-/** Approves and rolls back a pipeline of six steps in Chromium, starting from the list of sets. */
+/** Approves and rolls back a ReleaseSet with six steps in Chromium, starting from the page that lists ReleaseSets. */
 import assert from "node:assert/strict";
 import type { Locator } from "playwright-core";
 import { API_VERSION, RELEASE_SETS } from "../../../shared/api/mod.ts";
@@ -156,7 +156,8 @@ Deno.test("an approver finds, approves and rolls back a step of a long pipeline,
   for (const text of [STEP, APPROVER, "Open the shop"]) await assertReadable(row.getByText(text));
   await checkBothWidths(page, "pipeline-long-history");
 
-  // The first cluster never gets ready, so the others keep the old version.
+  // Roll out a broken image to one cluster at a time. The step's first cluster never becomes ready, so the others keep
+  // the old version.
   await openTab(page, "Overview");
   const strategy = { maxUnavailable: 1 };
   await system.client.patch(RELEASE_SETS, { namespace: NS, name: SET }, {

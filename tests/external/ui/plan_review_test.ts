@@ -49,7 +49,7 @@ Deno.test("a plan of 200 objects is searched, filtered, restored from its addres
   const button = (name: string | RegExp) => list.getByRole("button", { name, exact: true });
   const objects = list.locator("[aria-expanded]");
 
-  // Every deletion and every image is named, and the counts agree.
+  // The page lists all 12 deletions and all 40 image changes, and its filter buttons show the right counts.
   await see(page, /1 Release changes: 12 deletions/);
   const headings = await page.getByRole("heading", { level: 2 }).allTextContents();
   assert.deepEqual(headings.slice(1, 3), ["Objects that are deleted", "Images"]);
@@ -74,7 +74,7 @@ Deno.test("a plan of 200 objects is searched, filtered, restored from its addres
   await list.getByRole("searchbox").fill("no such line");
   await button("Show all objects").click();
 
-  // The search also finds a line.
+  // The search matches the lines of a diff, not only the names of objects.
   await button("180 changed").click();
   await list.getByRole("searchbox").fill("example.com/p139x");
   await see(page, "1 of 200 objects");
@@ -113,7 +113,7 @@ Deno.test("a plan of 200 objects is searched, filtered, restored from its addres
     cluster.close();
   }
 
-  // A user who may only read gets the same review, without the button.
+  // A user with read-only access sees the same diff, but no "Plan again" button.
   const [header, metadata] = [{ apiVersion: `${RBAC}/v1` }, { name: "reviewer", namespace: NS }];
   const rules = [{ apiGroups: [GROUP], resources: ["*"], verbs: ["get", "list", "watch"] }];
   await system.apply(targetResource(RBAC, "v1", "roles", "Role"), { ...header, kind: "Role", metadata, rules });

@@ -1,4 +1,4 @@
-/** One table of fleets, for which `convoy status` and the Fleet page must list the same problems. */
+/** Checks for each fleet in `CASES` that `convoy status` and the web UI's Fleet page list the same problems. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import {
@@ -16,7 +16,10 @@ import { FakeClock } from "../../support/base/fake_clock.ts";
 import { checkAccessibility, startBrowser } from "../../support/ui/browser.ts";
 import { addTenant } from "../../support/ui/fleet.ts";
 
-/** Maps the type of a condition to `STATUS REASON MESSAGE`. */
+/**
+ * Maps the type of a condition to `STATUS REASON MESSAGE`, as in `{ Healthy: "False Degraded 1 of 1 object degraded"
+ * }`.
+ */
 type Conditions = Record<string, string>;
 type Body = { metadata?: object; spec?: object; status?: object };
 
@@ -88,11 +91,17 @@ class Fleet {
 interface Case {
   title: string;
   create(fleet: Fleet): Promise<void>;
-  /** For each entry: its first object, the number of its objects, and a part of its text. */
+  /**
+   * For each problem in the list: the name of its first object, the number of objects that it groups, and a part of its
+   * text.
+   */
   expected: [name: string, count: number, text: string][];
   /** The link to follow, and the Releases that the page then lists. */
   link?: [label: string, releases: string[]];
-  /** Whether the heartbeats expire before this case. They stay expired for all later cases. */
+  /**
+   * Whether Convoy's controllers count as down in this case, because their heartbeats have expired. They stay down for
+   * all later cases.
+   */
   isStopped?: true;
 }
 
@@ -217,11 +226,15 @@ const CASES: Case[] = [
   },
 ];
 
-/** Returns the entries of `convoy status` as the page shows them. The page has no entry for a matching application. */
+/**
+ * Parses the problems that `convoy status` prints, and formats their subjects as the Fleet page does. It skips the
+ * `Observed:` entries, which are for applications that match Git, because the page does not list those.
+ */
 function parseEntries(report: string): { subject: string; text: string }[] {
   return report.split("\n\n").filter((text) => /^(?!Observed)\w+: /.test(text)).map((text) => {
     const [, count, name, first] = /^\w+: (?:(\d+) .*\n +([^,]+)|\w+ (\S+))/.exec(text)!;
-    // The CLI names a converted Release as its tool does.
+    // Remove the kind and namespace. The CLI names a Release that was converted from Argo CD or Flux after the original
+    // object, as in `HelmRelease apps/web`.
     return { subject: formatSubject((name ?? first!).replace(/^(HelmRelease )?apps\//, ""), Number(count ?? 1)), text };
   });
 }

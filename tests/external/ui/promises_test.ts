@@ -1,4 +1,7 @@
-/** Checks in Chromium what the dialogs promise against the CLI's dry run, and against what the cluster then does. */
+/**
+ * Checks in Chromium that the effects which a confirmation dialog announces agree with the output of the CLI's
+ * `--dry-run`, and with what then happens on the cluster.
+ */
 import assert from "node:assert/strict";
 import type { Route } from "playwright-core";
 import { formatMessage } from "../../../apiserver/ui/app/pages/common/format.ts";
@@ -26,7 +29,7 @@ Deno.test("a dialog promises what the dry run does, and what the cluster then do
       formatMessage(text!).toLowerCase()
     );
     const shown = (await answer.locator(".message").allTextContents()).map((text) => text.toLowerCase());
-    // The CLI also reports on its own comparison with the cluster.
+    // Ignore the note that says how the CLI computed its own diff, because the dialog has no such note.
     assert.deepEqual(shown, printed.filter((text) => !text.includes("comparing the renders instead")));
     const promise = await dialog.innerText();
     await confirm(page, button);
@@ -68,7 +71,8 @@ Deno.test("a dialog neither blocks a rollback, nor pretends to cancel it, nor op
   });
   await page.goto(link);
   await page.waitForURL((url) => !url.searchParams.has("action"));
-  // Loading the events takes another request, so the permission check has been answered by then.
+  // Open the Events tab before asserting that there is no dialog. Loading it takes another request, which gives the
+  // page time to receive the answer to its permission check.
   await page.getByRole("navigation", { name: "Sections" }).getByRole("link", { name: "Events" }).click();
   await page.getByRole("region", { name: "Events" }).waitFor();
   assert.equal(await dialog.count(), 0);

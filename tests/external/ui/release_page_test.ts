@@ -240,7 +240,8 @@ Deno.test("the Release page shows observed objects, and Sync deploys the preview
   await openSection(page, "Fleet");
   await page.getByRole("link", { name: "Sync", exact: true }).click();
   await see(page, /^\+ .*currency: USD/);
-  // Enter in the search box does not confirm the action, and the search does not outlive the dialog.
+  // Pressing Enter in the search box does not confirm the sync. The search text is not stored in the URL, where it
+  // would remain after the dialog closes.
   await reviewUntil(page, page.getByRole("dialog").getByRole("button", { name: "Sync", disabled: false }));
   await page.getByLabel("Search the diff").fill("flags");
   await page.keyboard.press("Enter");

@@ -311,7 +311,8 @@ Deno.test("a public client over HTTP/1.1, with the habits of other issuers", (t)
         for (const tab of context.pages()) await tab.getByRole("link", { name: "web-west:" }).waitFor();
         assert.equal(Math.max(...watchSeconds), 2);
 
-        // The list of problems polls its other inputs, such as Clusters, instead of watching them.
+        // The list of problems also shows changes of Clusters, but polls for them. Only Releases and ReleaseSets are
+        // watched.
         const admin = await as("admin", "system:masters");
         const metadata = { namespace: "default", name: "east" };
         const spec = { kubeconfigSecretRef: { name: "east" } };

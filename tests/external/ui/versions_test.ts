@@ -1,4 +1,7 @@
-/** A version has one name and the same links on every page, and the pages use the words of their users. */
+/**
+ * Checks that every page of the web UI shows a deployed version with the same name and links, and that no page shows
+ * internal terms, such as digests or field paths (see `JARGON`).
+ */
 import assert from "node:assert/strict";
 import type { Locator } from "playwright-core";
 import { buildAccess } from "../../../cli/create/bootstrap.ts";
@@ -55,7 +58,8 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
   Object.assign(kubeconfig.users[0]!.user, { as: USER, "as-groups": ["system:masters"] });
   const page = await browser.open(JSON.stringify(kubeconfig), "/ui/clusters");
   let reads = 0;
-  // The test's own Git server has no web pages.
+  // Pretend that the repository is on GitHub, so that the UI links to its commits. The test's Git server has no web
+  // pages.
   await page.route("**/gitrepositories/apps", (route) => {
     reads++;
     return route.fulfill({ json: { spec: { url: "git@github.com:shop/apps.git" } } });

@@ -261,7 +261,8 @@ Deno.test("--plugin renders a plugin's folder with its tool, and a later run kee
   await convoy(system, line);
   assert.deepEqual([await readError("web"), await readError("api")], ["", ""]);
   assert.match(await readError("other"), /runs no render plugins/);
-  // The diff against the cluster shows whether each plugin really renders like the tool named in `--plugin`.
+  // `--plugin NAME=Helm` or `NAME=Kustomize` claims that a plugin renders like that program. `convoy diff` against the
+  // cluster shows that this is true for `web`, but not for `api`.
   await convoy(system, "diff web", 0);
   assert.match(await convoy(system, "diff api", 1), /from the plugin/);
 });

@@ -1,4 +1,7 @@
-/** A commit's report for observed applications: rejected ones, removed ones, and several that share a branch. */
+/**
+ * Tests the result that Convoy reports for a commit while Argo CD or Flux still deploys the applications. The cases are
+ * a manifest that the cluster rejects, a removed application, and several GitRepositories for one branch.
+ */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, GIT_REPOSITORIES, NOTIFICATIONS } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet } from "../../harness/simulated_fleet.ts";

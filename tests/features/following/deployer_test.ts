@@ -25,7 +25,10 @@ const FILES = { ...app("cart", "1"), ...app("pay", "1") };
 const WITH_SETTINGS = { ...FILES, "root/settings.yaml": versioned("settings", "1") };
 const CART = { namespace: "argocd", name: "cart" };
 
-/** Makes only the first edit of a switch, as if `convoy switch` had been killed right after it. */
+/**
+ * Edits the Application `cart` as if `convoy switch` had been killed after its first write: automated sync is off, but
+ * Convoy has not taken over.
+ */
 async function halfStop(argo: SimulatedParents, seconds?: number): Promise<void> {
   const until = seconds && rfc3339(argo.fleet.platform.clock.now() + seconds * 1000);
   const record = { releases: ["default/cart.c1"], restore: { automated: {}, finalizers: [] }, until };
@@ -229,7 +232,10 @@ testParents("a Grant hides only the objects that it excludes, and never a gap", 
   await assertResumeHolds(argo, "cart.c1", {});
 });
 
-/** Resumes the switched Application by hand, and checks that Convoy leaves the next commit to it. */
+/**
+ * Resumes the Application `cart` by hand after it was switched to Convoy. Checks that Convoy then does not deploy the
+ * next commit, and reports Argo CD as the deployer.
+ */
 async function assertResumeHolds(argo: SimulatedParents, release: string, spec: object): Promise<void> {
   argo.mayOverlap = true;
   argo.stuck.add("cart");

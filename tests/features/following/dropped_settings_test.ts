@@ -1,4 +1,7 @@
-/** Each setting of Argo CD or Flux is either converted, or reported as a difference of the applications that use it. */
+/**
+ * Checks that no setting of Argo CD or Flux is dropped silently. It is either converted to a Release field, or reported
+ * as a difference in behavior for each application that uses it.
+ */
 import assert from "node:assert/strict";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { argocd } from "../../../cli/follow/argocd.ts";
@@ -139,7 +142,8 @@ testFollowing("only a Kustomization without a time limit may exceed the timeout"
     ]));
   await root.push({ ...define({ unlimited: { timeout: "5m" } }), ...deploy("app:1") });
   await root.recordSwitched(...names.map((name) => `Kustomization flux-system/${name}`));
-  // The existing Release gains `convertedFrom.noTimeout`, as it does when Convoy is upgraded.
+  // Remove the timeout, so that the existing Release gets `convertedFrom.noTimeout`, as it would after an upgrade of
+  // Convoy. That must start no rollout.
   await root.push(define({}));
   const { spec, status } = await root.get("unlimited.c1");
   assert.deepEqual([spec.convertedFrom!.noTimeout, status!.history!.length], [true, 1]);

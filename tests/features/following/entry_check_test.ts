@@ -1,4 +1,8 @@
-/** A root compares its conversion with the one from the real values of its entry point. */
+/**
+ * An *entry point* is the Application or Kustomization that a user applies by hand to start Argo CD or Flux. Its values
+ * may be secret, so the root Release converts the repository to Releases with placeholders instead. These tests cover
+ * the check that compares that conversion with one that uses the real values.
+ */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { explainEntryValueUse } from "../../../controllers/plan/predict/entry_values.ts";
@@ -40,7 +44,10 @@ async function follow(tool: string, objects: object[], files: Files) {
     last: undefined as ConvertedRepository | undefined,
     doubt: undefined as string | undefined,
     bootstrap: async () => t.stored = await bootstrap(),
-    /** Returns the Releases that are held. */
+    /**
+     * Converts the repository with these changes. Returns the names of the Releases whose conversion error tells the
+     * user to run `convoy bootstrap` again.
+     */
     async commit(changes: Files = {}): Promise<string[]> {
       files = { ...files, ...changes };
       const next = { ...root, settings: { ...t.stored.settings, finished: {} }, ...t.last && { previous: t.last } };

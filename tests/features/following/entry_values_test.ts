@@ -1,4 +1,7 @@
-/** The values of an entry point that are not in the repository are used, but not shown. */
+/**
+ * The Application or Kustomization that a user applies by hand to start Argo CD or Flux (the *entry point*) can have
+ * values that are not in Git. Checks that Convoy renders with those values, but does not show them.
+ */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
@@ -57,7 +60,8 @@ spec:
   assert.equal(child.spec.convertedFrom!.blockers, undefined);
   assert.match(await t.plan({ "web/values.yaml": "data: {image: two}" }), /team-blue[^]*\+ +image: two/);
 
-  // The next run updates the Secret, which the child reads.
+  // Running `convoy bootstrap` again updates the Secret that stores the entry point's values, and the child Release
+  // renders with the new value.
   const body = { spec: { source: { helm: { parameters: [{ name: "word", value: "hunter-2" }] } } } };
   await t.client.patch<KubeObject>(APPLICATIONS, metadata, { type: "merge", body });
   await t.convoy(`bootstrap --from argocd --cluster prod --git ${repoURL} --no-wait`);

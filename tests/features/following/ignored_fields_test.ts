@@ -1,4 +1,7 @@
-/** After a switch, Convoy writes an ignored field only when a commit changes that field. */
+/**
+ * After `convoy switch` has moved an application to Convoy, Convoy writes a field that the application's ignore rules
+ * name only when a commit changes that field.
+ */
 import assert from "node:assert/strict";
 import { formatPlanText } from "../../../shared/api/plan/mod.ts";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
@@ -124,7 +127,8 @@ testFollowing(
     await root.push(web(4, "app:3"));
     assert.equal(await read(root), "8 app:3");
 
-    // The tool resumes and deploys this change itself.
+    // Switch back to Argo CD. The change to 5 replicas is then Argo CD's to deploy, so Convoy must not apply it after
+    // the next switch.
     await root.recordSwitched();
     await root.push(web(5, "app:3"));
     await setStopped(false);

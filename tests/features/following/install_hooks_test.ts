@@ -1,4 +1,6 @@
-/** Argo CD runs a chart's install hooks in every sync, and so does a Release that replaces an Application. */
+/**
+ * Argo CD runs a chart's install hooks in every sync. So does a Release that was converted from an Argo CD Application.
+ */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { CONFIG_MAPS, GIT_REPOSITORIES, SECRETS } from "../../../shared/api/mod.ts";

@@ -1,6 +1,6 @@
 /**
- * Objects that Argo CD deployed with client-side apply match their Render, even with Argo CD's own label. A switch
- * changes none of them.
+ * Checks that Convoy reports no drift for objects that Argo CD deployed with client-side apply, even if they have Argo
+ * CD's own label. Switching the application to Convoy changes none of them.
  */
 import assert from "node:assert/strict";
 import { getField } from "../../../shared/base/json_fields/mod.ts";

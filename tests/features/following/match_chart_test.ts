@@ -1,6 +1,6 @@
 /**
- * Objects that Helm deployed match their Render, including the revision number and generated values. A switch changes
- * none of them.
+ * Checks that Convoy reports no drift for objects that Helm deployed, even if they contain `.Release.Revision` or
+ * generated values such as random passwords. Switching the application to Convoy changes none of them.
  */
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
@@ -314,7 +314,7 @@ testChart("an install's checksum and a final line break are kept as Helm wrote t
   assert.match(plan, /generates again any random value that the chart does not look up\./);
   assert.match(plan, /can restart Pods that still have the install's checksum of Secret default\/cart\./);
 
-  // In any other text, a missing final line break is real drift.
+  // A missing final line break is tolerated only in the manifest's last value, `last`. In `first`, it is drift.
   await tool.root.recordSwitched();
   await helm.upgrade("2", (manifest) => manifest.replaceAll(": |", ": |-"));
   await tool.fleet.run(10);

@@ -1,6 +1,6 @@
 /**
- * Tests the conversion of settings that decide whether an application matches its cluster, and which of them it keeps
- * after a switch.
+ * Tests how Argo CD and Flux settings that affect the comparison with the cluster are converted to a Release, and which
+ * of those settings the Release keeps after the application is switched to Convoy.
  */
 import assert from "node:assert/strict";
 import type { ConvertSettings, ReleaseSpec } from "../../../shared/api/mod.ts";
@@ -25,7 +25,10 @@ const FORCE = { "kustomize.toolkit.fluxcd.io/force": "enabled" };
 const WITH_KEY = kustomizeController("v1.9.0", "--sops-age-secret=sops-age");
 const SOPS = { decryption: { provider: "sops" } };
 
-/** Converts the Kustomization `web`. In the root's previous Render, its Release had `render` as `spec.render`. */
+/**
+ * Converts the Flux Kustomization `web` with this `spec`, and returns the spec of the resulting Release. `render` is
+ * the `spec.render` that the previous conversion gave that Release.
+ */
 async function convertAfter(render: object, spec: object, isSwitched = true): Promise<ReleaseSpec> {
   const { tool, url } = FLUX_REPOSITORY;
   const objects = [...FLUX_REPOSITORY.objects, WITH_KEY];

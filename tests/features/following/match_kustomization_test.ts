@@ -1,4 +1,7 @@
-/** Objects that kustomize-controller deployed match their Render, and a switch changes none of them. */
+/**
+ * Checks that Convoy reports no drift for objects that Flux's kustomize-controller deployed, and that switching the
+ * application to Convoy changes none of them.
+ */
 import assert from "node:assert/strict";
 import { listNeededSecrets } from "../../../cli/follow/secrets.ts";
 import { NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";

@@ -177,12 +177,15 @@ Deno.test("an estimate matches a chart's empty values, and the last line break t
   await tool.until("cart.default.c1", "InSync", /^Drifted: 2 of 4 objects .*ConfigMap.*Deployment/);
 });
 
-/** Follows the application `cart` with credentials that may not patch its ConfigMap until `grant` is called. */
+/**
+ * Makes Convoy observe the Argo CD Application `cart`. Until `grant` is called, the cluster denies dry-run patches of
+ * the application's ConfigMap.
+ */
 async function followWithoutPatch(stack: AsyncDisposableStack): Promise<{ argo: SimulatedParents; grant(): void }> {
   let isDenied = true;
   const path = /\/configmaps\/cart\?.*dryRun/;
   const fleet = await startFleet(stack, ["c1"], { tamper: denyPatches(path, () => isDenied) });
-  // The CLI has its own connection to the cluster.
+  // Deny the same requests of the CLI, which has its own connection to the cluster.
   stack.use(patch(Http1Agent.prototype, "request", (send) =>
     function (this: Http1Agent, request, ...rest) {
       if (isDenied && path.test(request.path)) {
@@ -199,7 +202,10 @@ async function followWithoutPatch(stack: AsyncDisposableStack): Promise<{ argo: 
   return { argo, grant: () => void (isDenied = false) };
 }
 
-/** Marks the Cluster as `convoy cluster add` does. Null stands for write access. */
+/**
+ * Marks the Cluster as read-only, as `convoy cluster add CONTEXT --read-only` does. A `context` of null removes the
+ * mark.
+ */
 async function annotate(fleet: SimulatedFleet, context: string | null): Promise<void> {
   const body = { metadata: { annotations: { [READ_ONLY]: context } } };
   await fleet.convoy.client.patch(CLUSTERS, { namespace: "default", name: "c1" }, { type: "merge", body });

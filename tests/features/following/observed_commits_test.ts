@@ -67,7 +67,8 @@ testObserved(
     const carried = await addUnrecordedCommits(limited, before, await readSources(limited, before), { signal });
     assert.ok(carried.status!.next!.revision.endsWith(commit));
     assert.equal((await read()).metadata.resourceVersion, before.metadata.resourceVersion);
-    // An application that awaits the other tool records each commit at once.
+    // `web` is still waiting for Argo CD or Flux to deploy its change, so its status shows each new commit at once. The
+    // unaffected `db` may show it later.
     const later = await fleet.commit(notes("2"));
     const compared = new RegExp(`Compared with: .*${later.slice(0, 7)}`);
     await fleet.run(6);

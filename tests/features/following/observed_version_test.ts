@@ -1,6 +1,6 @@
 /**
- * Tests which version Convoy reports for an application that another tool deploys, and what a root keeps of an
- * application that it cannot convert.
+ * Tests which chart and images Convoy reports for an application that Argo CD or Flux deploys, and what the root
+ * Release keeps of an application that it can no longer convert to a Release.
  */
 import assert from "node:assert/strict";
 import { API_VERSION, CONFIG_MAPS, NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";
@@ -105,7 +105,7 @@ testDeployed(
     await until(tool, "status default/pay", /^Images: .* -> example.com\/web:\[redacted\] /m);
     await sync("earlier-secret");
     await until(tool, "status default/pay", /^Images: +example.com\/web:\[redacted\]/m);
-    // The running tag came from a Secret. It stays redacted even when the next tag does not.
+    // The running tag came from a Secret, so it stays redacted even when the desired tag, `3`, is public.
     await tool.root.push({
       "pay/release.yaml": fluxChart("pay", "3", { valuesFrom: [{ kind: "Secret", name: "values" }] }),
     });
@@ -197,7 +197,8 @@ testDeployed(
       { ...extra, name: "left" },
       { ...extra, name: "hook", hook: true },
       { ...extra, name: "wanted", requiresPruning: undefined },
-      // Argo CD has not fetched the commit that adds it again.
+      // Argo CD wants to prune this Deployment only because it has not fetched the commit that adds the Deployment
+      // again. Convoy must not report it.
       { ...extra, group: "apps", kind: "Deployment", name: "cart" },
     );
     await tool.until("cart.c1", "InSync", /^Unpruned: .*still on the cluster: ConfigMap default\/left$/);

@@ -1,4 +1,7 @@
-/** With `RespectIgnoreDifferences=true`, the sync of a parent can write an old copy of its child's status. */
+/**
+ * With `RespectIgnoreDifferences=true`, the sync of an Argo CD app of apps can overwrite a child Application's status
+ * with an old copy. Checks that `convoy switch` copes with that.
+ */
 import assert from "node:assert/strict";
 import { type Application, APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
 import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";
@@ -20,7 +23,7 @@ testParents("a sync without a request is over", { ...app("cart", "1"), ...app("p
   assert.deepEqual(await argo.listWriters(), { root: "Argo CD", cart: "Convoy", pay: "Convoy" });
   await argo.fleet.expect({ cart: "2 -" });
 
-  // The sync that follows the return is overwritten too.
+  // `switch --back` succeeds even if the status of the sync that it triggers is overwritten too.
   argo.onTick = async () => {
     if (!(await readCart(argo)).spec.syncPolicy?.automated) return;
     await argo.patchApplication("cart", { status: { operationState: { startedAt: "2020-01-02T00:00:00Z" } } });
@@ -32,7 +35,7 @@ testParents("a sync without a request is over", { ...app("cart", "1"), ...app("p
 testParents("Convoy does not take over during a sync", app("cart", "1"), async (argo) => {
   const syncs = [
     { operation: { sync: {} }, status: { operationState: RUNNING } },
-    // Argo CD sets `finishedAt` while it waits for a retry.
+    // This sync is still in progress despite `finishedAt`, which Argo CD also sets while it waits for a retry.
     { operation: { sync: {} }, status: { operationState: ENDED } },
   ];
   for (const sync of syncs) {
@@ -64,8 +67,8 @@ testParents("the way back does not rely on a comparison from before the switch",
 });
 
 /**
- * Starts a sync of the parent that holds a copy of the stopped Application. The sync writes that copy back a few
- * seconds after automated sync is turned on again.
+ * Simulates a sync of the app of apps that has read the Application `cart` while `convoy switch` had it stopped. A few
+ * seconds after automated sync of `cart` is turned on again, the sync writes the stopped spec back.
  */
 async function copyStop(argo: SimulatedParents): Promise<void> {
   const { destination } = (await readCart(argo)).spec;
@@ -126,7 +129,8 @@ testParents("a parent whose sync never ends does not hold the way back", app("ca
   await argo.run("switch cart.c1 --back --yes");
   assert.deepEqual((await readCart(argo)).spec, spec);
 
-  // If the parent's sync stops the Application again after all, `convoy status` names a command that resumes it.
+  // If the parent's sync finally ends and writes the stopped spec back, `convoy status` names a command that resumes
+  // the Application.
   await argo.patchApplication("root", { operation: null });
   await argo.patchApplication("cart", { spec: { destination } });
   await argo.settle();

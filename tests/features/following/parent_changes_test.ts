@@ -1,4 +1,7 @@
-/** A plan says what happens to switched applications and to those of ReleaseSets when they or their parents leave. */
+/**
+ * Checks what a plan predicts when a commit removes or moves an application, or the Application that applies it. The
+ * applications were switched to Convoy or belong to ReleaseSets.
+ */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
 import type { PlanReport } from "../../../shared/api/plan/mod.ts";
@@ -11,7 +14,10 @@ import { deploy } from "./observed_children.ts";
 const MANUAL = { syncPolicy: { automated: {} } };
 const OTHER = "https://git.example.com/team/other.git";
 
-/** Returns an Application that applies `stays-FOLDER` and the other files in the folder. */
+/**
+ * Returns the files of an app of apps that applies `folder`. The folder starts with one child Application, named
+ * `stays-` plus the folder's name.
+ */
 function parent(folder: string, metadata: object = FINALIZED, spec: object = {}, name = folder): Files {
   const stays = `stays-${folder}`;
   return { ...argoApp(name, folder, metadata, spec), ...child(folder, stays) };
@@ -104,7 +110,8 @@ testChanges("Convoy deletes exactly the switched applications that the plan list
     ...parent("starting"),
     ...parent("stopping", FINALIZED, MANUAL),
   };
-  // The settings from before the commit decide what is deleted. A parent that does not prune keeps its children.
+  // The `prune` settings and finalizers from before the commit decide what is deleted. If a parent Application did not
+  // prune, a child that is removed from its folder stays.
   const deleted = ["removed", "set-removed", "stays-gone", "stops-pruning"];
   const plan = await fleet.plan(change);
   assert.deepEqual(listDeleted(plan), deleted);

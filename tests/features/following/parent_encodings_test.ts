@@ -1,4 +1,7 @@
-/** How a parent's only file is saved never decides whether its Applications exist. */
+/**
+ * Checks that the child Applications of an app of apps are found in every file format that Argo CD reads, such as
+ * UTF-16 or JSON.
+ */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { configMap } from "../../harness/manifests.ts";

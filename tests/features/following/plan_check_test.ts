@@ -1,4 +1,7 @@
-/** A check through a following root passes only if it has rendered the affected applications. */
+/**
+ * When Convoy follows an Argo CD or Flux repository, the plan of a pull request passes only if Convoy could render
+ * every application that the pull request affects.
+ */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { formatPlanText, type PlanVerdict, readPlanVerdict } from "../../../shared/api/plan/mod.ts";
@@ -65,7 +68,8 @@ testFollowing("a change of an unconvertible application passes only once it is e
   await exclude(root, "argocd/web", "api", "next");
   assert.match(await check(root, EDITED_BASE, "PassedWithNotes"), /web.*\n.*excluded from the check/);
   await check(root, { "root/next.yaml": child("next", { plugin }) }, "PassedWithNotes");
-  // An exclusion hides neither the diff of a working application, nor that the change breaks it.
+  // `api` is excluded from the check, but can be rendered. The plan therefore still shows its diff, and still fails if
+  // the change breaks it.
   assert.match(await check(root, { "api/a.yaml": configMap("api", { a: "2" }, "default") }, "Passed"), /^\+ +a:/m);
   await check(root, { "api/a.yaml": "a: [" }, "Failed");
   await check(root, { "root/api.yaml": child("api", { plugin }) }, "Failed");

@@ -1,4 +1,7 @@
-/** What a plan says about the parts of a repository that no root follows. */
+/**
+ * Checks what a plan says about Argo CD or Flux objects in the repository that Convoy does not follow, such as those of
+ * another cluster.
+ */
 import assert from "node:assert/strict";
 import { formatPlanText, readPlanVerdict, restrictReport } from "../../../shared/api/plan/mod.ts";
 import { fluxKustomization } from "../../harness/fixtures/local_plans.ts";

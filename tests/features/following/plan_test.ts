@@ -297,7 +297,7 @@ Deno.test("a dependency whose host is down holds the check, and a new one must b
   await push(charts.url);
   assert.match(await plan({ "README.md": "Text" }), /^No changes/);
   assert.match(await plan(tag), /^Incomplete[^]*503.*--exclude NAME/);
-  // No source matches this address, but the branch uses it.
+  // The base branch now has a chart dependency at a URL for which there is no HelmRegistry.
   await push(other.url);
   assert.match(await plan(tag), /^Incomplete: 1 broken application[^]*public HTTPS/);
   assert.deepEqual(other.authorizations, []);

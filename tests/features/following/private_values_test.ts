@@ -54,8 +54,8 @@ function manifest(env: Record<string, string>, tag?: string, metadata: object = 
 }
 
 /**
- * Deploys an app of apps that passes `value` on to its child's chart, where it renders as `deployed`. Returns the
- * parent's template.
+ * Deploys an Argo CD app of apps whose chart passes the template text `value` on to its child's chart. `deployed` is
+ * the resulting value on the cluster. Returns the parent's template.
  */
 async function deployArgoCd(
   t: Tool,
@@ -109,8 +109,8 @@ async function deployFlux(
 }
 
 /**
- * Gives the root the spec that version 0.5.0 wrote, with the private values inline. The annotation postpones their move
- * to a Secret.
+ * Gives the root Release the spec that Convoy 0.5.0 wrote, which had the private values inline. The annotation `MOVED`
+ * keeps the controller from moving them to a Secret until {@link upgrade} is called.
  */
 async function restoreInlineValues(t: Tool, child: string): Promise<void> {
   const { client } = t.system;
@@ -136,7 +136,10 @@ function awaitMatch(t: Tool, name: string, readsSecret: boolean): Promise<Releas
   );
 }
 
-/** Lets the controller see the root as it does after the upgrade. */
+/**
+ * Simulates the upgrade from Convoy 0.5.0: it removes `MOVED`, so that the controller moves the private values to a
+ * Secret.
+ */
 async function upgrade(t: Tool): Promise<void> {
   const body = { metadata: { annotations: { [MOVED]: null } } };
   await t.system.client.patch(RELEASES, ROOT, { type: "merge", body });
@@ -196,7 +199,7 @@ Deno.test("the values of an applied root stay in its spec, and reach no child, p
   await apply("hunter-2", "False");
   await t.convoy(`diff ${child}`, 1);
   for (const command of ["status prod", `status ${child}`, "events prod", `events ${child}`]) await t.convoy(command);
-  // No Render of the root has ever had a value.
+  // Not even an earlier Render of the root Release contains a private value.
   const { status } = await client.get<Release>(RELEASES, ROOT);
   assert.equal(status!.history!.length, 2);
   await t.convoy(`diff prod --from ${status!.history![0]!.renderRef}`, 1);
@@ -270,7 +273,7 @@ Deno.test("what a parent computes from a hidden value is hidden too, until a com
   assert.match(spec.convertedFrom!.blockers![0]!.message, /run "convoy bootstrap prod --from argocd/);
 });
 
-/** Lets the root deploy every application, as after `convoy switch --finish`. */
+/** Lets Convoy deploy every application of the root Release, as after `convoy switch --finish`. */
 async function finish(t: Tool, child: string): Promise<void> {
   const body = { spec: { render: { convert: { finished: {} } } } };
   await t.system.client.patch(RELEASES, ROOT, { type: "merge", body });
@@ -281,7 +284,7 @@ async function finish(t: Tool, child: string): Promise<void> {
   );
 }
 
-/** Returns the variable of each Deployment, by name. */
+/** Returns the value of each Deployment's first environment variable, by the Deployment's name. */
 async function readDeployed(t: Tool): Promise<Record<string, unknown>> {
   const { items } = await t.client.list(DEPLOYMENTS, { namespace: WEB.namespace });
   return Object.fromEntries(items.map((one) => [
@@ -290,7 +293,10 @@ async function readDeployed(t: Tool): Promise<Record<string, unknown>> {
   ]));
 }
 
-/** Commits, and waits for the result of the commit. Returns the conversion errors by Release. */
+/**
+ * Commits the files, and expects `convoy wait` for that commit to exit with `code`. Returns `spec.convertedFrom.error`
+ * of each Release that has one, by name.
+ */
 async function merge(t: Tool, files: Record<string, string>, code = 0): Promise<Record<string, string>> {
   const commit = await t.system.repository.commit(files);
   await t.convoy("sync prod");
@@ -381,7 +387,8 @@ Deno.test("a commit that compares a hidden value with its text deploys as under 
   });
   const plan = await t.plan(files, "markdown", 2);
   assert.match(plan, /may compute with a value of the entry point/);
-  // The plan must not reveal that a condition has guessed the hidden value, so it lists `debug` either way.
+  // The plan lists `debug`, although the real value of `env` disables it. Otherwise a pull request could test a guess
+  // of a private value by writing a condition like `isProduction`.
   assert.match(plan, /debug on prod/);
 
   assert.deepEqual(await merge(t, files), {});
@@ -513,7 +520,8 @@ Deno.test("the variables of a ConfigMap that Git lacks are hidden, except in nam
   assert.match(plan, /team-blue[^]*value: canary blue 3 placeholder\w+\n- +image: web:one\n\+ +image: web:two/);
   assert.doesNotMatch(plan, /not checked/i);
 
-  // The plan's report does not depend on the cluster's private data, even if the change adds the ConfigMap to Git.
+  // A change that takes substrings or the length of a private value must not learn them from the plan. That also holds
+  // if the change adds a ConfigMap to Git that has the same name as the cluster's private one, `vars`.
   const pieces = web("two", { annotations: { a: "${DB:32:1} ${DB:33:1} ${DB:34:1}", b: "x${#DB}" } });
   const inBoth = {
     "prod/other.yaml": JSON.stringify({

@@ -46,7 +46,7 @@ Deno.test("an apply that takes several reconciles sends at most one dry run for 
   await fleet.commit(child("first", { suspend: true }));
   await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
   await installRoot(fleet);
-  // The drift loop has its own dry runs.
+  // Stop the observer, so that the dry runs of its drift checks are not counted.
   fleet.convoy.killProcess("observer");
   const count = 260;
   for (const [maxPrune, expected] of [[2, 0], [1, count]]) {

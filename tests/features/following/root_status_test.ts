@@ -83,7 +83,7 @@ testFollowing("status names Applications as Argo CD does, and an empty one match
   assert.deepEqual(status.match(/AppProject.*/g)?.map((line) => line.split(": ").at(-1)), ["a, b"]);
   assert.match(await fleet.output("status"), /^Failing: shop\.web on c1/m);
 
-  // An application that loses its objects is still a problem.
+  // Unlike the application that was always empty, one whose manifests all disappear is reported as a problem.
   const emptied = { "charts/app/templates/app.yaml": undefined };
   assert.match(formatPlanText(await fleet.plan(emptied)), /^Failing[^]*Correct the Application's source/);
   await root.push(emptied);

@@ -1,4 +1,7 @@
-/** When several applications of a root are switched together, one write to the root records them. */
+/**
+ * When `convoy switch` moves several applications of one root Release to Convoy, it records all of them in a single
+ * update of that Release.
+ */
 import assert from "node:assert/strict";
 import { app, testParents } from "../../support/following/simulated_parents.ts";
 

@@ -1,5 +1,6 @@
 /**
- * A switch must not undo a hold that exists only on the cluster, such as automated sync that was turned off by hand.
+ * If a user has stopped an application's deployments on the cluster but not in Git, for example by turning off
+ * automated sync, `convoy switch` must not make Convoy resume them.
  */
 import assert from "node:assert/strict";
 import { app, testParents } from "../../support/following/simulated_parents.ts";
@@ -29,7 +30,8 @@ testParents("an Application that is held on the cluster is not switched", app("c
   await argo.patchApplication("cart", setAutomated({ prune: false }));
   assert.match(await argo.run("switch cart.c1 --dry-run"), /has prune off on the cluster but on in Git/);
 
-  // An Application that an interrupted switch has partly or fully stopped does not count as held by hand.
+  // If an interrupted `convoy switch` has partly or fully stopped the Application, the next one does not mistake that
+  // for a user's edit.
   for (const writes of [1, 2]) await argo.execute("switch cart.c1 --yes --timeout 5", writes);
   await argo.run("switch cart.c1 --yes");
   await argo.push(app("cart", "3"));

@@ -92,7 +92,8 @@ testParents("a root names what stays, and one failure holds back no other applic
 });
 
 testParents("an application whose takeover has failed is Convoy's", FILES, async (argo) => {
-  // The takeover applies this commit, which the cluster rejects.
+  // Interrupt a switch, and push a commit that the cluster rejects. Convoy's first rollout after the next switch then
+  // fails.
   await argo.execute("switch cart.c1 --yes --timeout 5", 1);
   await argo.push({ "cart/1/map.yaml": versioned("cart", "1").replace("cart", "Not_A_Name") });
   await argo.run("switch c1 --yes", 1);
@@ -130,7 +131,8 @@ testParents("an application that appears during a finish gets exactly one tool",
   const { root, ship, mail } = await argo.listWriters();
   assert.deepEqual([root, ship, mail], ["Argo CD", "Argo CD", "Argo CD"]);
 
-  // A finish that is killed leaves the parent stopped, so that `news` is only in Git.
+  // Kill `switch --finish` after it has stopped the parent Application. Argo CD then never creates the Application
+  // `news`, so it exists only in Git.
   await argo.run("switch c1 --yes");
   await argo.execute("switch c1 --finish --yes --timeout 5", 1);
   await argo.push(app("news", "1"));

@@ -1,6 +1,6 @@
 /**
- * `convoy switch` refuses an application that something else, such as Kargo, needs Argo CD or Flux for. It switches the
- * other applications.
+ * `convoy switch` refuses to move an application to Convoy if another system depends on its Argo CD or Flux object, for
+ * example if Kargo promotes the Application. It still switches the other applications.
  */
 import assert from "node:assert/strict";
 import { flux as followedFlux } from "../../../cli/follow/flux.ts";
@@ -65,7 +65,10 @@ const CRDS = targetResource(
 );
 const OPEN = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
 
-/** A cluster on which Flux has deployed `cart` and `pay`. Its helm-controller only confirms each request. */
+/**
+ * A cluster on which Flux has deployed `cart` and `pay`. Its simulated helm-controller deploys nothing, and only
+ * reports each reconcile request as handled.
+ */
 class HelmCluster {
   constructor(private readonly root: FollowingRoot, readonly client = root.fleet.platform.clusters["c1"]!.client) {}
 
@@ -159,7 +162,8 @@ testFollowing("Flux never evaluates a readyExpr on a stopped object", FLUX_REPOS
   assert.match(await root.fleet.output("status pay.default.c1"), cause);
   await cluster.switch("cart --back");
   assert.equal(await readError(), undefined);
-  // When both HelmReleases are switched together, the dependency may be recorded first. That is not an error.
+  // `pay` depends on `cart`. When both are switched together, the switch of `cart` may be recorded first. That must not
+  // give `pay` a conversion error.
   await root.recordSwitched("HelmRelease default/cart");
   assert.equal(await readError(), undefined);
   assert.match(await root.fleet.output("status pay.default.c1"), cause);

@@ -1,4 +1,7 @@
-/** What a failed `convoy switch` undoes besides the stop of an application's own object. */
+/**
+ * A failed `convoy switch` resumes the Argo CD or Flux object that it has stopped. These tests cover the other edits
+ * that it must undo, such as those of an ApplicationSet's generators.
+ */
 import assert from "node:assert/strict";
 import { APPLICATION_SETS, APPLICATIONS, type ApplicationSet } from "../../../cli/switch/argocd/application.ts";
 import type { FluxObject } from "../../../cli/switch/flux/objects.ts";
@@ -87,7 +90,10 @@ testFollowing("a failed switch restores Ready and only its own prune protections
     const objects: KubeObject[] = [shared, await client.get(NAMESPACES, { name: "default" })];
     return objects.map(({ metadata }) => metadata.annotations?.[PRUNE] ?? "-").join();
   };
-  /** Answers the command's requests as Flux does. With `fails`, the hub goes down once the shared object is protected. */
+  /**
+   * Runs `convoy switch`, and answers its reconcile requests as Flux does. With `fails`, Convoy's API becomes
+   * unreachable once the command has protected the ConfigMap `shared` from pruning.
+   */
   const run = async (args: string, fails: boolean): Promise<string> => {
     const [name = "", ...flags] = args.split(" ");
     let isDown = false;
@@ -182,14 +188,16 @@ testFollowing("a switch waits for Flux's health checks only if their result woul
   await report("Progressing", "Detecting drift");
   await fleet.run(70);
   assert.match(await run(), /did not finish.*Detecting drift/);
-  // `ProgressingWithRetry` means that the health check has ended, so another reconciliation may have begun.
+  // With the reason `ProgressingWithRetry`, Flux's health check has ended and another reconciliation may have begun.
+  // The switch must not continue, although the message still says "Running health checks".
   await report("ProgressingWithRetry", "Running health checks");
   assert.match(await run(), /did not finish/);
 
   await report("Progressing", "Running health checks");
   const dependent = { namespace, name: "pay" };
   await create(client, KUSTOMIZATIONS, dependent, { spec: { ...spec, dependsOn: [{ name: "cart" }] } });
-  // A controller that has died never ends the check.
+  // The command waits longer while Flux runs its health checks, but gives up in the end, because a kustomize-controller
+  // that has died never finishes them.
   const startedAt = fleet.platform.clock.now();
   assert.match(await run(), /waiting: .*flux-system\/cart: Running health checks[^]*did not finish/);
   assert.ok(fleet.platform.clock.now() - startedAt > 60_000);

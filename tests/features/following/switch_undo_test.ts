@@ -1,4 +1,7 @@
-/** What a failed `convoy switch` undoes, and what it says about who deploys. */
+/**
+ * Checks what a failed `convoy switch` undoes, and whether it then says that Convoy, Argo CD, Flux or none of them
+ * deploys the application.
+ */
 import assert from "node:assert/strict";
 import process from "node:process";
 import { type Application, APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
@@ -68,7 +71,8 @@ testParents("a complete stop is undone while the hub is down", FILES, async (arg
 testParents("Ctrl-C undoes the stops", FILES, async (argo) => {
   const before = await readSettings(argo);
   const others = process.listeners("SIGINT");
-  // `pay` is stopped, and waits for `cart` to share the write.
+  // Argo CD never confirms the stop of `cart`. The command stops `pay`, but does not hand it to Convoy yet, because it
+  // waits to record both switches in one write.
   argo.stuck.add("cart");
   argo.onTick = async () => {
     if (!(await read(argo, "pay")).spec.destination?.name) return;
@@ -105,7 +109,7 @@ testParents("the edits of another run stay", FILES, async (argo) => {
   assert.match(await argo.run("switch cart.c1 --yes --timeout 5", 1), /Neither Argo CD nor Convoy deploys/);
   assert.deepEqual(readRecord(await read(argo)), { releases: ["default/cart.c1"], restore });
 
-  // A second command overwrites the switch record of `pay` while the first command waits.
+  // While the command waits, simulate a second `convoy switch` that overwrites the annotation `SWITCH_RECORD` on `pay`.
   argo.stuck.add("pay");
   argo.onTick = async () => {
     const record = readRecord(await read(argo, "pay"));
@@ -171,7 +175,8 @@ testParents("a Render that a commit replaces just before the command reads it fa
   let reads = 0;
   using _ = patch(Http1Agent.prototype, "request", (send) =>
     function (this: Http1Agent, request, ...rest) {
-      // Reads 1 and 5 are the first read for the switch's plan, and the first for the check after the stop.
+      // Make two requests name a Render that no longer exists. Request 1 is the first that the command sends to plan
+      // the switch. Request 5 is the first that it sends to compare again after stopping the Application.
       const isLate = /\/cart\.c1\/(render|diff)/.test(request.path) && [1, 5].includes(++reads);
       const path = isLate ? request.path.replace(/sha256-\w{8}/, "sha256-00000000") : request.path;
       return send.call(this, { ...request, path }, ...rest);

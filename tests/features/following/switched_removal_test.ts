@@ -202,7 +202,8 @@ for (
       const plan = formatPlanText(await fleet.plan(files)).replace(/\s+/g, " ");
       assert.equal(RETURNED.test(plan), isPruned, plan);
     }
-    // The parent creates the Application before the root has converted the revert.
+    // Revert the removal. Argo CD's app of apps creates the Application again before Convoy has processed that commit,
+    // so both may deploy it for a moment.
     argo.mayOverlap = true;
     await argo.push({ ...files, "cart/1/map.yaml": versioned("cart", "2") });
     await fleet.run(60);

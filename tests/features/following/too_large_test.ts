@@ -1,4 +1,7 @@
-/** An object whose conversion is too large for the root to store fails alone. The other applications continue. */
+/**
+ * The root Release converts Argo CD and Flux objects to Releases, and can store only so many. If one object yields too
+ * many or too large Releases, only that object fails, and the other applications are still deployed.
+ */
 import assert from "node:assert/strict";
 import { findExcess } from "../../../shared/convert/follow/capacity.ts";
 import type { OutputObject } from "../../../shared/convert/conversion.ts";
@@ -47,7 +50,8 @@ testFollowing("a switched application deploys next to a generator that yields to
   assert.deepEqual(Object.keys(await root.listSpecs()), ["cell-0-0.c1", "grid.appset.c1", "web.c1"]);
   assert.match(await root.fleet.output("status grid.appset.c1"), /root\/grid\.yaml.*12,100 Applications/);
 
-  // The capacity below assumes this size for each entry of the health results, which are the largest write.
+  // Check `ENTRY_BYTES` in capacity.ts, on which the limits tested below depend. It is the size of an inventory entry
+  // in the health loop's write, which is the largest write to the inventory.
   const key = { namespace: "default", name: "c1" };
   const { inventory } = await root.fleet.convoy.client.get<ReleaseInventory>(RELEASE_INVENTORIES, key);
   const { version: _, renderRef: _ref, wave: _wave, unchanged: _same, drift: _drift, ...health } = inventory!.at(-1)!;
@@ -102,7 +106,8 @@ Deno.test("the lowest object that explains the growth fails", () => {
     ["a", [...many, ...others], others],
     ["root", [...many, ...others], []],
     ["a", [...many, ...others], [], "root"],
-    // The inventory lists the removed Releases until they are pruned.
+    // Releases that a commit removes still count towards the limit, because they stay in the inventory until they are
+    // pruned.
     ["c", others, many],
     ["", [...many, ...others], [...many, ...others]],
     ["", many, [...many, ...others]],

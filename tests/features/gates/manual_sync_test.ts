@@ -140,7 +140,7 @@ for (const [outage, faults] of Object.entries({ "is down": { down: true }, "does
   Deno.test(`a sync while the cluster ${outage} deploys what waited, but no later edit`, async () => {
     await using t = await start();
     const { system, convoy } = t;
-    /** Syncs a new commit during an outage, and then changes the spec. */
+    /** Requests a sync of a new commit while the target cluster is unavailable, and then changes the Release's spec. */
     async function syncAndEdit(value: string, spec: object) {
       const head = await t.commit(value);
       const waiting = await t.untilWaiting(head);

@@ -14,7 +14,7 @@ function customKind(group: string, kind: string): Resource {
 
 const WORKFLOWS = customKind("argoproj.io", "Workflow");
 
-/** Like the CRD of Argo Workflows, it has no status subresource and does not describe its status. */
+/** Creates a CRD that, like that of Argo Workflows, has neither a status subresource nor a schema for its status. */
 async function define(fleet: SimulatedFleet, { group, version, kind, plural }: Resource): Promise<void> {
   const schema = { openAPIV3Schema: { type: "object", properties: { spec: OPEN, status: OPEN } } };
   const versions = [{ name: version, served: true, storage: true, schema }];
@@ -43,7 +43,7 @@ async function readUid(fleet: SimulatedFleet, resource = WORKFLOWS): Promise<str
   return live?.metadata.uid ?? "";
 }
 
-/** Waits for a run that is not `previous`, and returns its UID. */
+/** Waits until the hook's object exists with a UID other than `previous`, and returns that UID. */
 async function untilStarted(fleet: SimulatedFleet, previous = "", resource = WORKFLOWS): Promise<string> {
   await fleet.until(async () => String(!["", previous].includes(await readUid(fleet, resource))), /true/);
   return await readUid(fleet, resource);

@@ -1,4 +1,4 @@
-/** Which hooks the takeover of an application from Helm, Argo CD or Flux runs. */
+/** Checks which hooks Convoy runs in its first rollout of an application that Helm, Argo CD or Flux has deployed. */
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
@@ -39,11 +39,11 @@ async function untilSucceeded(fleet: SimulatedFleet, names: string[]): Promise<v
 
 interface HelmCase {
   runs: boolean;
-  /** The status of each revision, and the result of its hook. */
+  /** For each revision of the Helm release: its status, and the result of its hook. */
   revisions: [status: string, result?: string][];
   version?: string;
   image?: string;
-  /** The end of the Job's name in the record and in the chart. */
+  /** The suffix of the hook Job's name: first in Helm's release record, then in the chart's template. */
   suffixes?: [string, string];
   storage?: string;
 }
@@ -126,7 +126,9 @@ interface ArgoCase {
   phase?: string;
   /** Set to "" if the sync had no hook. */
   hookPhase?: string;
-  /** How the sync has left the Job, if at all. */
+  /**
+   * The hook Job that Argo CD's sync has left on the cluster, if any. `tool` selects client-side or server-side apply.
+   */
   job?: { tool: keyof typeof TOOLS; image?: string; env?: object[] };
   isGenerated?: boolean;
   isOldCommit?: boolean;
@@ -140,7 +142,7 @@ interface ArgoCase {
 const SELECTIVE = { sync: { resources: [{ kind: "ConfigMap" }] } };
 const HEALED = { hookPhase: "", operation: { ...SELECTIVE, initiatedBy: { automated: true } } };
 
-/** A parent has written an old copy of the status over that of a sync that has ended. */
+/** The sync has ended, but looks as if it is running, because an app of apps has restored an old copy of the status. */
 const STALE = { phase: "Running", hookPhase: "Running" };
 
 const CLIENT = { tool: "argocd-client-side" } as const;

@@ -64,7 +64,9 @@ export class OnCall {
     return output;
   }
 
-  /** Runs the command that the refusal of a rollback names, with these flags. */
+  /**
+   * Expects `convoy rollback` to refuse, and then runs the command that its error message suggests, with these flags.
+   */
   async rollBackAnyway(target: string, flags = "--wait"): Promise<string> {
     const [, command] = /run "convoy (rollback .*)"/.exec(await this.fleet.output(`rollback ${target}`)) ?? [];
     assert.ok(command, "the rollback is refused");

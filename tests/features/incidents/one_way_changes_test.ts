@@ -1,4 +1,4 @@
-/** Rollbacks and reverts across changes that the cluster cannot take back. */
+/** Tests rollbacks and reverts of changes that Kubernetes cannot undo, such as enlarging a PersistentVolumeClaim. */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";

@@ -1,6 +1,6 @@
 /**
- * Compares what the server predicts for an action with what the cluster then does, and checks who may see the
- * prediction.
+ * Compares the effects that Convoy predicts for an action, as in `convoy rollback --dry-run`, with what then happens on
+ * the cluster. Also checks who may see the prediction.
  */
 import assert from "node:assert/strict";
 import { API_VERSION, CONFIG_MAPS, RELEASES } from "../../../shared/api/mod.ts";

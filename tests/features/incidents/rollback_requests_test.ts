@@ -1,4 +1,7 @@
-/** A rollback is the same request through each subresource, and returns only to an earlier version that has succeeded. */
+/**
+ * Checks that a rollback behaves the same through the `lifecycle` and `pin` subresources, and that it returns only to
+ * an earlier version that has succeeded.
+ */
 import assert from "node:assert/strict";
 import { API_VERSION, CLUSTERS, type Release, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import { findRevisions, formatRollbackOrigin } from "../../../shared/api/state/mod.ts";
@@ -23,7 +26,7 @@ const QUICK = { staging: { soak: "2s" } };
 const TYPO = { "web/app.yaml": "kind: [" };
 const PATIENT = { template: { timeout: "10m" } };
 
-/** A hook that shows no fault, and never ends. */
+/** A hook Job that is suspended, so it neither fails nor completes. */
 const ENDLESS_HOOK = { "web/hook.yaml": job("migrate", helmHook("post-upgrade"), { suspend: true }) };
 
 function getWeb(fleet: SimulatedFleet): Promise<Release> {
@@ -146,8 +149,8 @@ testFleet("an unpin says that it cancels the waiting rollback of a Release", ver
 });
 
 /**
- * Tests `rollback --revision`. Ends at version 1, although versions 2 and 3 have succeeded since. `read` returns the
- * running version.
+ * Tests `convoy rollback --revision`. It deploys the versions 1a, 2a and 3a, and rolls back to 1a. The undone versions
+ * must then stay undeployed, while the new version 4a is deployed. `read` returns the running version.
  */
 async function expectNamedRollback(
   team: OnCall,
@@ -246,7 +249,10 @@ testFleet("a version that has become unhealthy is rolled back at once", version(
   await team.expect("1 -");
 });
 
-/** Checks that each rollback is refused twice, and changes nothing. Returns the command that the last one names. */
+/**
+ * Runs `convoy rollback` twice for each target, and checks that every run is refused and changes nothing. Returns the
+ * command that the last error message suggests.
+ */
 async function expectRefusals(team: OnCall, targets: readonly string[], cause: RegExp): Promise<string> {
   const { fleet } = team;
   const read = async (): Promise<unknown> => {
@@ -284,7 +290,8 @@ for (const onFailure of ["Rollback", "Stop"]) {
     assert.match(await team.fleet.output(`wait web --step prod --revision ${commit}`), /^error: .*failed in step 1/m);
     await team.expect(onFailure === "Stop" ? "broken 2" : "2 2", 10);
     await expectRefusals(team, ["web-c2", "web --step prod"], /has failed in step 1 \(staging\)/);
-    // The rollback of all steps undoes the failed version, and a repeated one goes no further.
+    // A rollback of the whole ReleaseSet undoes the failed version. A second one is refused, and goes back to version 1
+    // in production only with the command that its error suggests.
     await team.run("rollback web --wait");
     await team.expect("2 2");
     await team.run(await expectRefusals(team, ["web", "web --step prod"], /has failed in step 1/));
@@ -292,7 +299,10 @@ for (const onFailure of ["Rollback", "Stop"]) {
   });
 }
 
-/** How a version ends in staging, what the refusal says, and the versions that run then. */
+/**
+ * Ways in which a new version can get stuck in staging. Each case has the setup, a function that deploys the version,
+ * the error of the refused rollback, and the version that staging runs then.
+ */
 const STOPS: Record<string, [Setup, (team: OnCall) => Promise<unknown>, RegExp, string]> = {
   "cannot pull its image": [
     PATIENT,

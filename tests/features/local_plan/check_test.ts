@@ -1,4 +1,4 @@
-/** `convoy plan --local --check` passes only if it has rendered the affected applications. */
+/** `convoy plan --local --check` passes only if it could render every application that the change affects. */
 import assert from "node:assert/strict";
 import {
   ARGO_INPUT,

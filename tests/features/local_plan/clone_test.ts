@@ -1,4 +1,7 @@
-/** Which files of a clone `convoy plan --local` compares, and what it does not let the repository do. */
+/**
+ * Checks which files of a clone `convoy plan --local` compares, and that it runs no program that the clone configures,
+ * such as a Git filter.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -46,7 +49,7 @@ function assertUnchanged({ code, out, err }: CommandResult): void {
   assert.match(out, /^No changes/);
 }
 
-/** Runs the command that the error names. */
+/** Checks that the command has failed with `cause`, and runs the git command that its error message suggests. */
 async function repair(folder: string, { code, err }: CommandResult, cause: RegExp): Promise<void> {
   assert.equal(code, 2, err);
   assert.match(err, cause);
@@ -58,7 +61,7 @@ function listFiles(folder: string): Promise<string> {
   return sh(folder, "find . -type f -exec ls -l {} + | sort; find . -newer ../marker");
 }
 
-/** The branch `change` updates `cart`. After it has started, `main` updates `pay`. */
+/** Creates a repository whose branch `change` updates `cart`. After that branch has forked, `main` updates `pay`. */
 async function openServer(): Promise<LocalClone> {
   const server = await LocalClone.open({ "README.md": "" });
   await server.commit(ARGO_INPUT);

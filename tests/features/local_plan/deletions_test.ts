@@ -1,4 +1,6 @@
-/** A plan lists the deletions that Argo CD or Flux makes, which are not those that Convoy would make. */
+/**
+ * Checks that a local plan predicts deletions by the rules of Argo CD or Flux, which differ from Convoy's own rules.
+ */
 import assert from "node:assert/strict";
 import { formatPlanText } from "../../../shared/api/plan/mod.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
@@ -13,7 +15,7 @@ import {
   toDocuments,
 } from "../../harness/fixtures/local_plans.ts";
 
-/** Each claim is named after the marker that it has. */
+/** PersistentVolumeClaims, each named after the annotation that protects it from deletion. `plain` has none. */
 const CLAIMS = toDocuments(
   ...Object.entries({
     plain: {},
@@ -39,7 +41,10 @@ const NO_DELETION = { applicationsSync: "create-update" };
 const IN_ARGO = { server: "https://kubernetes.default.svc", namespace: "argocd" };
 const EMPTY = "resources: []\n";
 
-/** The Kustomizations `old` and `new` each have an application. `old` also has `moving`, which {@link move} moves. */
+/**
+ * Returns a repository with the parent Kustomizations `old` and `new`, which each apply one child Kustomization. `old`
+ * also applies the manifest `moving`, which {@link move} moves to `new`.
+ */
 function fluxParents(moving: string, spec: object = {}, files: Files = {}): Files {
   return {
     ...CHART,
@@ -54,7 +59,7 @@ function fluxParents(moving: string, spec: object = {}, files: Files = {}): File
   };
 }
 
-/** Like {@link fluxParents}, for Applications that nothing else applies. */
+/** Like {@link fluxParents}, but `old` and `new` are top-level Argo CD Applications. */
 function argoParents(moving: string, spec: object = {}): Files {
   return {
     ...fluxParents(moving),

@@ -1,4 +1,7 @@
-/** How `convoy plan --local` finds the entry points of a repository. */
+/**
+ * Checks how `convoy plan --local` finds a repository's *entry points*: the manifests that a user applies by hand to
+ * start Argo CD or Flux on a cluster, such as the top Application.
+ */
 import assert from "node:assert/strict";
 import {
   ARGO_INPUT,
@@ -53,7 +56,10 @@ async function listClusters(clone: LocalClone, ...args: string[]): Promise<strin
     .map(({ cluster }) => cluster).sort();
 }
 
-/** Returns an overlay of an environment in {@link OPTIONS} that labels the objects of one kind. */
+/**
+ * Returns a Kustomize overlay of the folder `argo/<stage>` in {@link OPTIONS}. It adds a label to the objects of one
+ * kind.
+ */
 function option(stage: string, kind = "Namespace"): string {
   const patch = "- {op: add, path: /metadata/labels, value: {option: enabled}}";
   return toDocuments({ resources: [`../../../argo/${stage}`], patches: [{ target: { kind }, patch }] });

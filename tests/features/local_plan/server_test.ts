@@ -1,4 +1,7 @@
-/** A local plan agrees with that of a server, and so does a server's plan for an unreachable cluster. */
+/**
+ * Checks that three plans of one change agree: that of `convoy plan --local`, that of a Convoy server, and that of a
+ * server that cannot reach the cluster.
+ */
 import assert from "node:assert/strict";
 import { CLUSTERS, GIT_REPOSITORIES } from "../../../shared/api/mod.ts";
 import { type PlanReport, readPlanVerdict } from "../../../shared/api/plan/mod.ts";
@@ -25,7 +28,10 @@ function parse(text: string): Unstructured {
   return parseDocuments(text)[0]!.value as unknown as Unstructured;
 }
 
-/** Omits the names of Releases, because they contain the name of their root. */
+/**
+ * Returns the parts of a plan to compare. It omits the names of Releases, because they contain the name of the root
+ * Release, which differs between a local plan and a server.
+ */
 function summarize({ releases, diffs }: PlanReport): unknown[] {
   return releases.filter(({ cluster }) => cluster !== "convoy-hub").map(({ action, consequences, charts, diff }) => ({
     action,

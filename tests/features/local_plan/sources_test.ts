@@ -241,7 +241,8 @@ Deno.test("Helm's login and certificates go to the base's repository, and to no 
 Deno.test("a new address needs --allow-host, also as the target of a redirect or of an index entry", async () => {
   await using charts = await startCharts();
   await using target = await startCharts();
-  // A URL in values or in a comment is no address of a source.
+  // The base commit mentions the URL only in Helm values and in a comment. That does not count as a source that uses
+  // the address, so the address is still new.
   await using user = await User.open({
     ...FLUX_INPUT,
     "apps/web/release.yaml": `# HelmRepository ${charts.url}\n${fluxHelmRelease("web", { url: charts.url })}`,
@@ -282,7 +283,8 @@ Deno.test("Docker's helper runs for a new chart beside one of the base, but not 
 
   await clone.write(fromRegistry("added", `${registry.url}/team/new`, "1.0.0"));
   await user.check(0, /image: team\/new:1/);
-  // The chart is now in the cache.
+  // Although the chart is now cached, the plan still asks the registry, so it needs credentials and notices a moved
+  // tag.
   await clone.writeOutside("config.json", JSON.stringify({ credsStore: "missing" }));
   await user.check(2, /docker-credential-missing/);
   const login = { auths: { [registry.host]: { auth: btoa(`${LOGIN.username}:${LOGIN.password}`) } } };
@@ -347,7 +349,7 @@ Deno.test("Applications may spell the clone's address in a way that only Argo CD
 });
 
 Deno.test("a new public address is fetched without a flag, but also without the user's login", async () => {
-  // Only the proxy resolves this name, so it counts as public.
+  // The host `charts.invalid` counts as a public address, because only the proxy can resolve its name.
   const authority = await createTestCa();
   const tls = await authority.server("charts.invalid");
   await using open = await startCharts({ tls });
@@ -397,7 +399,7 @@ Deno.test("a remote base in the merged branch is named as not checked, although 
     "shared/kustomization.yaml": "resources: [deployment.yaml]\n",
     "shared/deployment.yaml": deployment("cart", "cart:1.0"),
   });
-  // Git reads the remote from the clone's folder.
+  // Redirect the repository's remote URL to the local clone, so that git needs no server.
   const config = `[url "${user.clone.url}"]\n\tinsteadOf = ${REMOTE_URL}.git\n`;
   user.setEnv("GIT_CONFIG_GLOBAL", await user.clone.writeOutside("gitconfig", config));
   await user.clone.write({ "shared/deployment.yaml": deployment("cart", "cart:1.1") });

@@ -83,7 +83,7 @@ function writeRepository(apps: App[], { chart = 1, component = 1, patch = 1 } = 
   }, ...apps.map(writeApp));
 }
 
-/** Returns the applications that a plan converts. */
+/** Returns the names of the applications that a local plan of this edit examines, rather than skips as unaffected. */
 async function listKept(before: Files, edit: Files): Promise<string[]> {
   const list = (files: Files): ListedFiles =>
     new ListedFiles(
@@ -237,7 +237,8 @@ Deno.test("a plan that omits the unaffected applications equals the complete one
     });
     const plan = async (): Promise<[number, object]> => {
       const { examined, ...report } = await clone.report();
-      // The Render of a root covers all applications.
+      // Ignore `renderRef`. The root Release's digest depends on all examined applications, so it differs between the
+      // plans.
       return [examined, { ...report, releases: report.releases.map((one) => ({ ...one, renderRef: undefined })) }];
     };
     const [examined, selective] = await plan();

@@ -1,4 +1,7 @@
-/** Who deploys the objects of an observing Release that no root has converted. */
+/**
+ * Checks whom Convoy reports as the deployer for a Release with `spec.observeOnly` that does not name its Argo CD or
+ * Flux object, such as one that `convoy import` wrote.
+ */
 import assert from "node:assert/strict";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
 import { CONFIG_MAPS, type Release, RELEASES, SWITCH_RECORD, TOOL_CLUSTER } from "../../../shared/api/mod.ts";
@@ -32,7 +35,8 @@ Deno.test("an interrupted switch or return is reported until a command has compl
   await argo.run("switch api --yes");
   assert.deepEqual(await argo.listWriters("api"), ["Convoy"]);
   assert.match(await readStatus(argo), /State: Ready/);
-  // A new hub that has the imported files, or a return that was killed.
+  // Make the Release observe again while the Application is still stopped. That happens if the imported files are
+  // applied to a new Convoy installation, or if `switch --back` is killed.
   await argo.observe("api");
   assert.deepEqual(await argo.listWriters("api"), []);
   assert.match(await readStatus(argo), GAP);
@@ -85,7 +89,7 @@ testFleet("the object is found by what it deploys, and on the cluster that a swi
   await using stack = new AsyncDisposableStack();
   const file = stack.adopt(await Deno.makeTempFile(), (file) => Deno.remove(file));
   await Deno.writeTextFile(file, fleet.platform.clusters["c2"]!.kubeconfig);
-  // No Argo CD answers, so the command waits after its first edit.
+  // No Argo CD is running, so the command keeps waiting after its first edit of the Application.
   const command = fleet.start(`switch api --yes --timeout 30 --tool-kubeconfig ${file}`);
   await fleet.until(() => fleet.output("status api"), /State: +Ready.*while their switch is in progress/s);
   assert.match(await command(), /Argo CD deploys the objects of Release default\/api/);

@@ -1,4 +1,7 @@
-/** What a plan says for certain about a chart with a generated password, also if the cluster does not run the base. */
+/**
+ * Checks which effects, such as restarts, a plan can predict with certainty for a chart with a generated password. Some
+ * cases use a cluster that runs an older commit than the pull request's base.
+ */
 import assert from "node:assert/strict";
 import { SECRETS } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -90,7 +93,8 @@ for (const [name, password] of Object.entries(PASSWORDS)) {
     await hold(system, values({ tag: "1.2", size: "20Gi", level: "debug", token: "b" }));
     assertPlan(await planChange(system, values({ tag: "1.3" })), "Changed", [IMAGE, "Restart StatefulSet/db"]);
 
-    // Whether the Pods restart depends only on the hidden checksums, so the plan is incomplete.
+    // This change returns to the image that the cluster runs. A restart then depends only on the checksum annotations,
+    // whose live values the plan must not reveal, so the plan is incomplete.
     const revert = await planChange(system, values());
     assertPlan(revert, "Incomplete", [IMAGE]);
     assert.deepEqual(revert.notChecked.map(({ message }) => /checksum/.test(message)), [true]);

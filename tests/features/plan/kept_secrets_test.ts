@@ -1,4 +1,7 @@
-/** Plans the return of a generated Secret that Convoy has kept on the cluster. */
+/**
+ * Tests the plan of a commit that adds a Secret with generated values again, after Convoy has left that Secret on the
+ * cluster instead of pruning it.
+ */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { inGit } from "../../harness/simulated_fleet.ts";
@@ -63,7 +66,8 @@ const IMMUTABLE = "immutable: true";
 testRelease("a plan confirms no guess of a kept Secret", chart(RANDOM, IMMUTABLE, ""), async (app) => {
   const password = await removeDatabase(app);
   assertComplete(await plan(app, REVERT), password);
-  // The second template yields the guess in one render and a random value in the other, so it looks generated.
+  // The plan must be the same for a right and a wrong guess of the password. The second template tries to pass the
+  // guess off as a generated value, by yielding it in one render and a random value in another.
   for (const template of ['"GUESS"', 'ternary "GUESS" (randAlphaNum 16) (eq (randAlpha 9) (randAlpha 9))']) {
     const reports: string[] = [];
     for (const guess of [password, "0123456789abcdef"]) {

@@ -1,4 +1,4 @@
-/** Which untracked files `convoy plan` sends. */
+/** Checks which files that Git does not track `convoy plan` uploads to the server. */
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

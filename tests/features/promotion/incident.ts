@@ -58,7 +58,8 @@ export class Incident implements AsyncDisposable {
   async edit(spec: object, resource: Resource = RELEASE_SETS, name = "web"): Promise<void> {
     await this.system.client.patch(resource, { ...SET, name }, { type: "merge", body: { spec } });
     await this.system.advance(5);
-    // A controller that has just restarted first waits for a heartbeat.
+    // Wait until the controller has seen the edit. That takes longer just after a restart, when the controller first
+    // waits for the observer's heartbeat.
     for (let seconds = 0; seconds < 10; seconds++) {
       const { metadata, status } = await this.system.read();
       if (status?.observedGeneration === metadata.generation) break;

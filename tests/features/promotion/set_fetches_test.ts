@@ -68,7 +68,8 @@ testFleet("a copy that sets share stays until the last of them has no use for it
   await fleet.expect({ a: "2 -", b: "2 -" }, 3);
   assert.equal(await countCopies(), 2);
 
-  // Once `a` is removed, only a stored revision of `b` refers to the first copy of the GitRepository.
+  // Each commit has a copy of the GitRepository that is fixed at that commit. Once the set `a` is removed, only an
+  // earlier revision of `b` refers to the copy for version 1. That copy must survive a restart.
   await remove("a");
   fleet.platform.sources.setDown!(true);
   await restart(fleet);
@@ -77,7 +78,7 @@ testFleet("a copy that sets share stays until the last of them has no use for it
   await fleet.cli("rollback", "releaseset/b", "--revision", (await fleet.getSet("b")).status!.revisions![1]!.revision);
   await fleet.expect({ b: "1 -" });
 
-  // The Release of a deleted set keeps its copy.
+  // After `b` is deleted, the copy of the GitRepository that its Release reads stays until that Release is deleted too.
   await client.delete(RELEASE_SETS, { namespace: NS, name: "b" });
   await fleet.run(10);
   assert.equal(await countCopies(), 1);
@@ -145,7 +146,7 @@ Deno.test({
       "POST renders set": 3,
       "PATCH gitrepositories": 1,
     };
-    // The observer reads the Render of each Release.
+    // The three `GET renders` come from the observer, which reads the Render of each new Release.
     await expectCounts("1", { ...perRevision, "POST events set": 3, "GET renders": 3 });
     await fleet.commit(atVersion("2"));
     await expectCounts("2", perRevision);

@@ -1,4 +1,7 @@
-/** A Secret with a generated value is kept as long as a PersistentVolumeClaim that a workload used with it exists. */
+/**
+ * If a workload has used a PersistentVolumeClaim and a Secret with a generated value, such as a database password,
+ * Convoy does not delete the Secret while the claim exists.
+ */
 import assert from "node:assert/strict";
 import { NAMESPACES, RELEASES, type Render, RENDERS } from "../../../shared/api/mod.ts";
 import { CLAIMS } from "../../../shared/cluster/deletion/mod.ts";
@@ -64,7 +67,10 @@ testRelease("the password stays if its workload was removed long before", databa
   assert.deepEqual([await listSecrets(app), await readPassword(app)], ["db", password]);
 });
 
-/** Installs the chart, and strips the annotations of its Render down to what version 0.5.0 recorded. */
+/**
+ * Installs the chart, and edits the annotations of its Render objects to look as if Convoy 0.5.0 had stored them. That
+ * version did not record which Secrets have generated values. Returns the generated password.
+ */
 async function installWithoutRecords(app: Application): Promise<string> {
   const { convoy } = app.fleet;
   const password = await install(app);
@@ -164,7 +170,8 @@ testRelease(
   ),
   async (app) => {
     await install(app, { render: { commonAnnotations: DELETE_DATA } });
-    // The simulated StatefulSet controller ignores the policy.
+    // Make the StatefulSet the claim's owner by hand, because the simulated StatefulSet controller ignores
+    // `persistentVolumeClaimRetentionPolicy`.
     const { apiVersion, kind, metadata: { name, uid } } = (await readDatabase(app))!;
     const body = { metadata: { ownerReferences: [{ apiVersion, kind, name, uid, controller: true }] } };
     await app.cluster.patch(CLAIMS, { namespace, name: "data-db-0" }, { type: "merge", body });

@@ -1,4 +1,7 @@
-/** The generated Secrets of a database's client stay with the database's claim. */
+/**
+ * If a workload uses a database, Convoy does not delete the workload's generated Secrets, such as encryption keys,
+ * while the database's PersistentVolumeClaim exists.
+ */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { CLAIMS } from "../../../shared/cluster/deletion/mod.ts";

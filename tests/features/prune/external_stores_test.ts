@@ -1,4 +1,7 @@
-/** The generated Secret of a client stays if its database or object store is outside the cluster. */
+/**
+ * Convoy does not prune a workload's generated Secret if the workload uses a database or an object store outside the
+ * cluster.
+ */
 import assert from "node:assert/strict";
 import { EVENTS, NAMESPACES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { type Application, CHART, testRelease } from "../incidents/rollback_contents.ts";

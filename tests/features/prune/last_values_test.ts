@@ -1,6 +1,6 @@
 /**
- * When a removed Secret or key is added again, it gets its last generated value, wherever the data that it protects is
- * stored.
+ * When a Secret or one of its keys is removed and later added again, it gets its last generated value instead of a new
+ * one. This holds even if no PersistentVolumeClaim stores the data that the value protects.
  */
 import assert from "node:assert/strict";
 import { RELEASES, SECRETS } from "../../../shared/api/mod.ts";

@@ -184,7 +184,8 @@ for (const [title, [removal, original, name]] of Object.entries(REMOVALS)) {
     await fleet.until(() => fleet.read("web"), /^2 /);
     assert.deepEqual(await readUids(fleet), uids);
 
-    // The next removal needs its own confirmation, which outlasts later commits.
+    // Removing the Release a second time needs a new `--confirm-prune`. That confirmation stays valid after later
+    // commits.
     await client.patch(RELEASES, key(name), { type: "merge", body: { metadata: { labels: { team: "shop" } } } });
     await fleet.cli("pause", `release/${name}`);
     await remove(fleet);

@@ -171,7 +171,7 @@ const RENAMED_FOLDER = {
   "new/store.yaml": versioned("store", "2"),
 };
 
-/** Gives the confirmations that the root and the set ask for within a minute. */
+/** For a minute, confirms each deletion that the root Release or the ReleaseSet `apps` is blocked on. */
 async function confirmRename(fleet: SimulatedFleet): Promise<void> {
   for (let i = 0; i < 4; i++) {
     await fleet.run(15);
@@ -239,9 +239,11 @@ const withItems = (items: object, folder?: string): Files =>
   }, folder);
 const BOTH = { list: [{ name: "a" }, { name: "kept" }] };
 const KEPT = { list: [{ name: "kept" }] };
-/** Keeps the first wave open until the set has noticed the removal. */
+/**
+ * A child Release that needs 20 s to start. It delays the parent's later waves until the set has noticed the removal.
+ */
 const SLOW_WAVE = { ...child("slow"), ...app("slow", "1-start-20s") };
-/** The manifests before and after the removal of the item `a`. */
+/** The manifests before and after removing the application `a` from a ReleaseSet's `items`. */
 const REMOVALS: Record<string, [Files, Files]> = {
   "a listed item": [withItems(BOTH), withItems(KEPT)],
   "an item's directory": [withItems({ git: { repository: "apps", directories: ["a", "kept"] } }), SLOW_WAVE],

@@ -1,6 +1,6 @@
 /**
- * Tests commits that remove a ReleaseSet. A confirmation uninstalls its Releases. Objects that only move keep their
- * UIDs.
+ * Tests commits that remove a ReleaseSet from Git. Its Releases are uninstalled only after `convoy sync
+ * --confirm-prune`. Objects that another Release deploys from then on, as after a rename of the set, are not recreated.
  */
 import assert from "node:assert/strict";
 import {
@@ -48,7 +48,10 @@ async function confirm(fleet: SimulatedFleet): Promise<void> {
   await fleet.cli("sync", "root", "--confirm-prune");
 }
 
-/** Checks that the objects are still the same, and that a commit reaches them. */
+/**
+ * Waits until exactly `releases` exist besides the root Release. Then checks that a new commit updates the ConfigMap
+ * `web` on both clusters, and that those ConfigMaps still have the UIDs `uids`.
+ */
 async function expectContinued(fleet: SimulatedFleet, uids: unknown, releases: string): Promise<void> {
   await fleet.until(() => listReleases(fleet), new RegExp(`^${releases}$`));
   await untilPruned(fleet);
@@ -112,7 +115,8 @@ testFleet(
     await fleet.commit(REMOVE);
     await untilBlocked(fleet);
     await fleet.convoy.client.delete(RELEASE_SETS, key("web"));
-    // The root refuses the confirmation if it has already noticed that the set is deleted.
+    // This command may fail, so its result is not checked. The Release `root` has nothing left to confirm if it has
+    // already noticed that the ReleaseSet is deleted.
     await fleet.output("sync root --confirm-prune");
     await untilPruned(fleet);
     await fleet.expect({ web: "1 1" }, 30);
@@ -126,7 +130,7 @@ testFleet("a confirmation that has not listed the Releases of a set uninstalls n
   await installRoot(fleet);
   await fleet.commit(REMOVE);
   await untilBlocked(fleet);
-  // This is what version 0.5.0 stores.
+  // Confirm the prune as Convoy 0.5.0 did, with an annotation that does not cover the Releases to be uninstalled.
   const annotations = { [PRUNE_CONFIRMED]: pruneToken((await client.get<Release>(RELEASES, key("root"))).status!) };
   await client.patch(RELEASES, key("root"), { type: "merge", body: { metadata: { annotations } } });
   await fleet.cli("sync", "root");
@@ -136,7 +140,9 @@ testFleet("a confirmation that has not listed the Releases of a set uninstalls n
 
 const RENAME = { ...REMOVE, ...set("shop") };
 const onCluster = (name: string, cluster: string) => child(name, { ...inGit("web"), cluster: { name: cluster } });
-/** The commits, and the Releases that have the objects afterward. */
+/**
+ * Each case has the commits that replace the ReleaseSet `web`, and the Releases that deploy its ConfigMap afterward.
+ */
 const REPLACEMENTS: Record<string, [Files[], string]> = {
   "is renamed": [[RENAME], "shop-c1 shop-c2"],
   "is renamed, first adding the new one": [[set("shop"), REMOVE], "shop-c1 shop-c2"],
@@ -193,7 +199,7 @@ for (const end of ["is approved", "is reverted", "is approved, with shards"]) {
     await confirm(fleet);
     await fleet.run(200);
     assert.equal(await listReleases(fleet), "shop-c1 web-c2");
-    // The confirmation outlasts the rollout for which it was given.
+    // An unrelated commit starts a new rollout of the Release `root`. The earlier `--confirm-prune` must stay valid.
     const revision = await fleet.commit({ "hub/marker.yaml": versioned("marker", "2") });
     assert.match(await fleet.output(`wait root --revision ${revision}`), PASSED);
     if (end === "is reverted") {
@@ -225,7 +231,10 @@ const TEAM = {
   "team/marker.yaml": versioned("team", "1"),
 };
 const MOVED = set("web", {}, {}, "team");
-/** Each case has the commits that move the set. It may also name a parent, which stays paused until the last push. */
+/**
+ * Each case has the commits that move the ReleaseSet's manifest from the Release `root` to the Release `team`. It may
+ * also name a Release that stays paused until after the last commit.
+ */
 const MOVES: Record<string, [Files[], string?]> = {
   "in one commit": [[{ ...REMOVE, ...MOVED }]],
   "before that one has read the commit": [[{ ...REMOVE, ...MOVED }], "team"],
@@ -347,7 +356,8 @@ Deno.test("a confirmation waits through a neighbor's pending preview, and names 
   await installRoot(fleet);
   await fleet.cli("pause", "release/web-c1");
   losesPreviews = true;
-  // The new file mentions `web`, the removed set's object. Only a Render can show that `api` does not take it over.
+  // The new file of `api` contains the word `web`, which is also the name of the removed set's ConfigMap. Convoy must
+  // therefore render `api` to learn that it does not take over that ConfigMap.
   await fleet.commit({ ...REMOVE, ...set("api", APPROVAL, inGit("api")), "api/map.yaml": versioned("api", "web") });
   await untilBlocked(fleet);
   await fleet.run(20);

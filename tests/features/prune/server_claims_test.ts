@@ -1,4 +1,7 @@
-/** The generated Secret of a client stays with the claims of a database that is not part of its Release. */
+/**
+ * Tests that an application's chart-generated Secret is not deleted while a database that the application uses still
+ * has a PersistentVolumeClaim. The database is not part of the application's Release.
+ */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, NAMESPACES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
@@ -11,7 +14,10 @@ import { readPassword } from "../render/database_chart.ts";
 
 const namespace = "default";
 
-/** The environment of each client, which has a generated Secret of the same name. */
+/**
+ * Maps each database client to the environment variable that links it to a database. Each client is a Deployment with a
+ * chart-generated Secret, and both are named after the key.
+ */
 const CLIENTS = {
   calling: "{name: HOST, value: 'sql:5432'}",
   remote: "{name: HOST, value: 'postgres://far.storage.svc:5432/app'}",
@@ -80,7 +86,7 @@ async function installDatabases(app: Application): Promise<void> {
     });
   await cluster.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "storage" } });
   const { metadata: { uid } } = await create(CONFIG_MAPS, { name: "address" }, { data: { host: "sql" } });
-  // The ConfigMap also stands for an operator's resource.
+  // The ConfigMap also plays a database operator's custom resource, which owns a Secret and a PersistentVolumeClaim.
   const owned = { ownerReferences: [{ apiVersion: "v1", kind: "ConfigMap", name: "address", uid }] };
   await create(SECRETS, { name: "operated-app", ...owned }, { stringData: { password: "by-operator" } });
   await create(CLAIMS, { name: "volume", ...owned }, { spec: { ...CLAIM_SPEC, volumeName: "pv" } });
@@ -125,7 +131,7 @@ testRelease("a client's key survives an uninstall, unless its data may be delete
 
   await install();
   assert.partialDeepStrictEqual(await readPasswords(app), passwords);
-  // Only the claim of this database is left when its client is deleted.
+  // Uninstall the database `far` first. Its remaining PersistentVolumeClaim must be enough to keep its client's Secret.
   await remove(app, "far");
   await app.fleet.run(10);
   await remove(app, "web");

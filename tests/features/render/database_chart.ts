@@ -17,7 +17,8 @@ export const LOOKED_UP =
 const CLAIM_SPEC = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}";
 
 /**
- * The value `noDatabase` removes the database, and `noWorkload` only its StatefulSet.
+ * Returns the chart's files. The Helm value `noDatabase` omits the database and its Secrets, and `noWorkload` omits
+ * only the StatefulSet.
  * @param password the template expression of the password
  */
 export function databaseChart(password: string, claim: "Template" | "Plain" = "Template"): Record<string, string> {

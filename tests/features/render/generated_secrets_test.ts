@@ -1,4 +1,7 @@
-/** With default settings, an upgrade keeps the generated values in Secrets and renews the others. */
+/**
+ * Tests which random values of a chart survive an upgrade with default settings. Passwords are kept, whereas
+ * certificates and a random Pod annotation are generated again.
+ */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { CONFIG_MAPS, type ConfigMap, NAMESPACES, type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";

@@ -52,7 +52,7 @@ async function start(files: Record<string, string>, submodules: string[] = []) {
         metadata: { namespace, name },
         spec: { clusters: { names: ["c1"] }, template: { spec: { ...inGit(name), pruneHandover: "None" } } },
       }),
-    /** Returns the condition once the Release has tried to apply the commit. */
+    /** Returns the Release's `Applied` condition once the Release has tried to apply the commit. */
     awaitApplied: (name: string, commit: string) =>
       eventually(async () => {
         const { attemptedRevision, conditions } = await getStatus(name).catch(() => undefined) ?? {};

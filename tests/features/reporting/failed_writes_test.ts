@@ -1,4 +1,4 @@
-/** A write that the hub keeps rejecting shows in the Release's conditions, until it succeeds. */
+/** Tests that a Release's conditions report a write that Convoy's API server keeps rejecting, until it succeeds. */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";

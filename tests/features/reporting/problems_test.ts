@@ -1,4 +1,7 @@
-/** `convoy status` has one entry for each cause, with the messages that the controllers really write. */
+/**
+ * Tests that `convoy status` lists one entry for each root cause, such as a paused Cluster, however many Releases it
+ * affects. The messages come from the real controllers.
+ */
 import assert from "node:assert/strict";
 import { deployment } from "../../harness/manifests.ts";
 import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
@@ -19,7 +22,7 @@ async function install(fleet: SimulatedFleet): Promise<void> {
   await expectEntries(fleet);
 }
 
-/** Waits for these first lines of the entries, and returns the report. */
+/** Waits until `convoy status` lists exactly the problems whose headings are `expected`, and returns its output. */
 async function expectEntries(fleet: SimulatedFleet, ...expected: string[]): Promise<string> {
   const read = async (): Promise<string> => (await fleet.output("status")).match(/^\w+: .*/gm)?.join("\n") ?? "";
   await fleet.until(read, new RegExp(`^${RegExp.escape(expected.join("\n"))}$`));
@@ -89,7 +92,8 @@ testFleet("without the controller manager, its results are stale", version(1), a
   await expectCurrent(15);
   fleet.convoy.startProcess("manager");
   await expectCurrent(40);
-  // One shard takes over the Clusters of another when its Lease expires.
+  // Run two controller managers that divide the Clusters between them. When one is killed and its Lease expires, the
+  // other takes over its Clusters.
   fleet.convoy.killProcess("manager");
   for (const shard of [0, 1]) fleet.convoy.startProcess("manager", {}, shard);
   await expectCurrent(40);

@@ -1,4 +1,7 @@
-/** Messages and steps name a version after the commit that changed the application, and say which clusters have it. */
+/**
+ * Tests how a ReleaseSet's status names a version: by the commit that changed the application, and not by a later,
+ * unrelated one. The status must also say how many clusters run each version.
+ */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { describeDeployed, listSteps, nameCommits } from "../../../shared/api/state/mod.ts";
@@ -20,7 +23,7 @@ testFleet("a rollout that stops halfway names both versions, and no other applic
       return describeDeployed(set, listSteps(set)[0]!) ?? "";
     }, new RegExp(`^${text}$`));
   }
-  // Convoy knows what a commit changes only after its first fetch.
+  // Let Convoy fetch the repository first. It knows which files a commit changes only for commits after that fetch.
   await fleet.run(10);
   const first = await change("1");
   await fleet.applySet("web", { ...inGit("web"), syncPolicy: "Manual" }, { strategy: { maxUnavailable: "100%" } });

@@ -1,4 +1,4 @@
-/** A new hub gets the clusters and the manifests of one whose store is lost. */
+/** Tests recovery without a backup: a new, empty Convoy gets the Clusters and manifests of one whose data is lost. */
 import assert from "node:assert/strict";
 import { CLUSTERS, GIT_REPOSITORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -25,7 +25,7 @@ async function start(stack: AsyncDisposableStack, files: Files): Promise<Simulat
   return fleet;
 }
 
-/** Replaces the hub with an empty one that has the same clusters and repository. */
+/** Stops Convoy, and starts one with an empty database. Registers the same clusters and Git repository there. */
 async function rebuild(stack: AsyncDisposableStack, old: SimulatedFleet): Promise<SimulatedFleet> {
   const { platform } = old;
   old.convoy.killAll();

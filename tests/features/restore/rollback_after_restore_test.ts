@@ -1,4 +1,4 @@
-/** A rollback right after a restore does not wait for the other applications. */
+/** Tests that a rollback right after `convoy restore` does not wait until the other applications have caught up. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { GIT_REPOSITORIES, type Release, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
@@ -17,8 +17,9 @@ interface Restored {
 }
 
 /**
- * Gives each application one commit of its own, except `web`, which gets two and whose name sorts last. Leaves the
- * controllers stopped.
+ * Deploys version 1 of each application from its own commit, and then version 2 of `web`. Then backs Convoy up and
+ * restores it, leaving the controllers stopped. `web` sorts last by name, so it is handled first only if it gets
+ * priority.
  */
 async function restore(stack: AsyncDisposableStack, kind: "Release" | "ReleaseSet"): Promise<Restored> {
   const requests: string[] = [];
@@ -66,7 +67,7 @@ function startControllers({ convoy }: SimulatedFleet): void {
   for (const name of PROCESSES) convoy.startProcess(name);
 }
 
-/** Returns the first group of each matching request, without repetitions. */
+/** Returns the distinct values of the first capture group of `pattern` in `requests`, in order. */
 function listMatches(requests: readonly string[], pattern: RegExp): string[] {
   return [...new Set(requests.flatMap((line) => pattern.exec(line)?.[1] ?? []))];
 }
@@ -93,8 +94,9 @@ Deno.test("a restored set that is rolled back waits only for its own snapshots, 
     spec.source.git!.repository
   );
   await fleet.cli("rollback", "releaseset/web");
-  // The only fetch worker is busy with the repository that the sets follow. After that, it blocks on the first snapshot
-  // of any other set.
+  // Each ReleaseSet has its own GitRepository for the commit that it deploys. Block the fetches for all sets but `web`.
+  // The only fetch worker is still busy with the shared repository `apps`. If it then picks another set's GitRepository
+  // before that of `web`, it hangs and the test fails.
   hold(new RegExp(`^hub PUT .*/gitrepositories/(${foreign.join("|")})/`));
   startControllers(fleet);
   await fleet.run(3);
@@ -116,7 +118,7 @@ for (const [kind, target] of [["Release", "web"], ["ReleaseSet", "releaseset/web
     await fleet.expect({ web: "1" }, 10);
     const order = listMatches(requests, /^c1 GET .*\/configmaps\/(\w+)/);
     assert.equal(order.length, OTHERS.length + 1);
-    // `web` comes second, because one other Release had already started.
+    // `web` is the second Release to read its ConfigMap, because another had started before the rollback.
     assert.equal(order[1], "web", order.join());
     assert.equal(requests.filter((line) => line.startsWith("c1 GET /api/v1/limitranges?")).length, 1);
   });

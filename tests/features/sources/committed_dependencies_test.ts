@@ -1,4 +1,4 @@
-/** Chart dependencies that are committed to charts/ in another version than the chart asks for. */
+/** Tests charts whose charts/ folder in Git holds a different version of a dependency than Chart.yaml asks for. */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { CONFIG_MAPS, type ConfigMap, RELEASES } from "../../../shared/api/mod.ts";
@@ -83,7 +83,8 @@ Deno.test("a converted application, and a Release that already runs with the mis
   await t.system.repository.commit({ "web/Chart.yaml": umbrella("3.0.0") });
   assert.match(await t.awaitFailure(), /version 3.0.0, but .* has 1.0.0/);
 
-  // The revision with the mismatch can be deployed again after the fix.
+  // Fix the dependency, and then return to the earlier mismatch, where Chart.yaml asks for 2.0.0 and charts/ has 1.0.0.
+  // The Release has deployed that combination before, so it must be accepted again.
   await t.addArchive("3.0.0");
   await t.system.repository.commit({ "web/charts/app-1.0.0.tgz": null });
   await t.expect("3.0.0a");

@@ -1,4 +1,7 @@
-/** A power loss can empty or zero the artifacts' files, because they are not synced to the disk. */
+/**
+ * Tests recovery from a power loss. Convoy does not fsync its local copies of fetched sources (artifacts), so their
+ * files can end up empty or full of zeros.
+ */
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { API_VERSION, RELEASE_SETS } from "../../../shared/api/mod.ts";
@@ -28,7 +31,7 @@ configMapGenerator: [{name: ${name}, literals: [value=${value}]}]`,
       "templates/app.yaml": configMap(name, { value: "{{ .Values.value }}" }, NS),
     })),
 };
-/** With this many files, a fetch stores them in a pack. */
+/** Enough files that Convoy stores them together in one pack file, and not individually. */
 const filler = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`unused/${i}.txt`, `${i}`]));
 
 function damage(artifacts: string) {
@@ -65,16 +68,17 @@ for (const [layout, atVersion] of Object.entries(LAYOUTS)) {
       await convoy("sync gitrepo/apps --wait");
     };
     await expect("1");
-    // The set's snapshot stays at the earlier commit, so that a fetch of the repository does not restore it.
+    // The ReleaseSet ignores this commit, and keeps using the artifact of the earlier one. A new fetch of the branch
+    // therefore does not repair the artifact that the set needs.
     await commitUnrelated(-1);
 
     system.convoy.awaitsArtifacts = true;
     system.convoy.killProcess("manager");
     damage(join(system.dir, "manager/artifacts"));
     system.convoy.startProcess("manager");
-    // These commits evict from the cache what the set read before the damage was noticed.
+    // The ReleaseSet may have cached the damaged files. These commits evict them from the cache.
     for (let i = 0; i < 8; i++) await commitUnrelated(i);
-    // With other settings, the set has to read the files of its snapshot again.
+    // Changing the render settings forces the ReleaseSet to read the files of its earlier commit again.
     const changed = setOf("set");
     Object.assign(changed.spec.template.spec, { render: { ignore: ["*.md"] } });
     await system.apply(RELEASE_SETS, changed);

@@ -1,4 +1,7 @@
-/** `convoy wait --revision` has the result of `convoy status --revision`, and succeeds only once every cluster has the commit. */
+/**
+ * Tests that `convoy wait --revision` agrees with `convoy status --revision`, and succeeds only once every cluster has
+ * the commit.
+ */
 import assert from "node:assert/strict";
 import { waitForRollout } from "../../../cli/wait/rollout.ts";
 import { waitForSet } from "../../../cli/set/wait.ts";
@@ -15,7 +18,7 @@ const GATED = set("web", canary(QUICK, { ...QUICK, approval: "Required" }));
 const ON_C2 = { cluster: { name: "c2" } };
 const BOTH = ["root", "releaseset/web"];
 
-/** A command, the seconds to wait, a commit, or another action. */
+/** A `convoy` command line, a number of seconds to wait, files to commit, or a function to call. */
 type Action = string | number | Files | ((fleet: SimulatedFleet) => unknown);
 
 async function cut(fleet: SimulatedFleet): Promise<void> {
@@ -45,11 +48,11 @@ async function readState(fleet: SimulatedFleet, commit: string): Promise<string>
 interface Gap {
   files: Files;
   before?: Action[];
-  /** Deploys version 2. */
+  /** The commit to wait for. By default, it changes `web` to version 2. */
   commit?: Files;
   /** The actions to run after that commit. */
   after?: Action[];
-  /** The error of a wait that may take 20 seconds. */
+  /** The error that `convoy wait` must print when it runs with a timeout of 20 seconds. */
   error: RegExp;
   /** Brings the commit to c2. */
   repair: Action[];
@@ -213,7 +216,8 @@ const HALF_SWITCHED = manifest("ReleaseSet", "web", {
 });
 
 /**
- * Each case has the initial files, the actions that affect c2, and optionally the commit and the targets to wait for.
+ * Cases in which a wait for a commit must succeed, although something is blocked or not deployed on c2. Each has the
+ * initial files, the actions before the commit, and optionally the commit and the targets of `convoy wait`.
  */
 const NOT_DUE: Record<string, [files: Files, before: Action[], commit?: Files, targets?: string[]]> = {
   "a paused cluster that it does not change": [{ ...PER_CLUSTER, ...web("1", "prod") }, ["pause web-c2"]],

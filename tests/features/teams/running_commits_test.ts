@@ -1,4 +1,7 @@
-/** After rollbacks, pins and holds, a commit's report and `convoy wait` agree with what the clusters run. */
+/**
+ * Tests that `convoy status --revision` and `convoy wait` agree with what the clusters run, after a Release was rolled
+ * back, pinned to a version or blocked.
+ */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { type CommitReport, describePlacement } from "../../../shared/api/state/mod.ts";
@@ -40,9 +43,11 @@ const SUBJECTS = {
 } satisfies Record<string, Subject>;
 
 /**
- * Each history begins once version 2 runs everywhere. A step is a command, the version of a new commit, or a check: the
- * version on c2, what the report of version 2 says about c2, and the application's state. After a command that
- * ends with `&`, its rollout is still running.
+ * One step of a scenario in `HISTORIES`. Each scenario begins once version 2 runs everywhere.
+ * - A string is a `convoy` command. If it ends with `&`, the test continues while its rollout is still running.
+ * - A number commits that version.
+ * - An array is a check. It has the version that c2 must run, and what `convoy status --revision` must say for the
+ *   commit of version 2: first about c2, then about the whole application.
  */
 type Step = string | number | [version: number, place: string, state: string, message?: RegExp];
 
@@ -113,7 +118,7 @@ async function readVersion(fleet: SimulatedFleet): Promise<number> {
   return Number(/"image":"img:(\d+)"/.exec(JSON.stringify(items))?.[1]);
 }
 
-/** Leaves the rows as version 0.5.0 wrote them. */
+/** Removes the Render names from the rows of `status.commitLog`, because Convoy 0.5.0 did not record them. */
 async function forgetRenders({ convoy: { client } }: SimulatedFleet): Promise<void> {
   const key = { namespace: "default", name: "web" };
   const { status } = await client.get<Release>(RELEASES, key);

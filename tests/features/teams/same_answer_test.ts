@@ -136,8 +136,8 @@ for (const [title, bad] of Object.entries({ "a syntax error": { "hub/db.yaml": B
 }
 
 /**
- * Each case has the files of the Release or set that supplies values, then the commits and commands that keep it from
- * applying new values.
+ * The Release `chart` reads its Helm values from an object that `config` deploys. Each case has the files of `config`,
+ * which is a Release or a ReleaseSet, and then the commits and commands that keep it from applying new values.
  */
 const STUCK_SUPPLIERS: Record<string, [Files, ...(Files | string)[]]> = {
   "cannot render": [sibling({}), { "config/values.yaml": BROKEN }],
@@ -190,7 +190,10 @@ const OVERRIDE = manifest("ReleaseSet", "new", {
 });
 const edit = (version: string): Files => ({ "apps/new/map.yaml": versioned("new", version) });
 
-/** What keeps the root from applying a manifest that names `apps/new`, the error of a wait, and the repair. */
+/**
+ * Cases in which the Release `root` has yet to apply a manifest whose source path is `apps/new`. Each has the commits
+ * and commands that cause this, the expected error of `convoy wait`, and optionally what unblocks `root`.
+ */
 const UNAPPLIED: Record<string, [before: (Files | string)[], error: RegExp, repair?: Files | string]> = {
   "a Release in a later wave": [[{ ...SLOW_WAVE, ...withWave(child("new", IN_NEW)) }], /within 10 s: .*default\/new/],
   "an item of a set in a later wave": [[{ ...SLOW_WAVE, ...withWave(ITEMS) }], /within 10 s: .*default\/new/],
@@ -259,8 +262,8 @@ const perCluster = (...names: string[]): Files =>
   });
 
 /**
- * Each case has the initial files, a commit that makes a child read `base`, and the versions that the clusters then
- * get.
+ * Cases in which a Release or ReleaseSet that `root` applies starts to read the Kustomize folder `base`. Each has the
+ * initial files, the commit that causes this, and optionally the versions that c1 and c2 run in the end.
  */
 const INDIRECT: Record<string, [files: Files, change: Files, versions?: string]> = {
   "the base of a new Release": [{}, child("new", IN_NEW)],
@@ -313,7 +316,7 @@ for (const [title, [files, change, versions = "2 -"]] of Object.entries(INDIRECT
   }
 }
 
-/** The first files, and a commit after which another child is going to read `base`. */
+/** Each case has the initial files, and a commit that adds a second Release that uses the Kustomize folder `base`. */
 const SHARED: Record<string, [files: Files, change: Files]> = {
   "a new Release": [{}, child("new", IN_NEW)],
   "a new set's item": [{}, ITEMS],
@@ -383,7 +386,7 @@ testShop("a child that is not created holds no commit to the files of existing a
   await shop.expect("pay/app", "2 2");
 });
 
-/** What a paused root has yet to apply. */
+/** Changes that the paused Release `root` has yet to apply, but that must not block a later commit to a README. */
 const HARMLESS: Record<string, Files> = {
   "nothing": {},
   "another timeout of a child": child("web", { timeout: "6m" }),

@@ -1,4 +1,7 @@
-/** Convoy attributes a version to a commit only if the commit changed the application and has reached that step. */
+/**
+ * Tests which commit Convoy shows as the version of a ReleaseSet's step, such as staging. It must be a commit that
+ * changed the application and has reached that step.
+ */
 import assert from "node:assert/strict";
 import { getRevision, listSetVersions, summarizeRevision } from "../../../shared/api/state/mod.ts";
 import { inGit, type SimulatedFleet } from "../../harness/simulated_fleet.ts";
@@ -7,7 +10,9 @@ import { folder, inOwnNamespace, testShop } from "./shop.ts";
 
 const short = (commit: string): string => commit.slice(0, 7);
 
-/** Returns the three newest versions of a set, each with the steps that have it. */
+/**
+ * Returns the three newest versions of a ReleaseSet, each as its short commit and the numbers of the steps that run it.
+ */
 async function listVersions(fleet: SimulatedFleet, name: string): Promise<string[]> {
   const set = await fleet.getSet(name);
   return listSetVersions(set).slice(0, 3).map(({ revision, place, steps }) =>
@@ -43,7 +48,7 @@ testShop("a commit is not blamed for a new application whose path does not exist
   assert.doesNotMatch(JSON.parse(await shop.run("status blog -o json")).revision, RegExp(own!));
 });
 
-/** Checks that each step and its Release are named after these commits. */
+/** Checks that the CLI shows `commits[i]` as the version of the ReleaseSet's step i + 1, and of that step's Release. */
 async function expectNames(team: OnCall, ...commits: string[]): Promise<void> {
   const steps = await team.run("status releaseset/web");
   const releases = await team.run("get releases -o wide");
@@ -118,7 +123,8 @@ testIncident("a commit to another step's folder does not rename a step", FOLDERS
   const prod = await team.ship(version("3", "web/c2"));
   await expectNames(team, staging, prod);
   await team.expect("3 3");
-  // The rollback returns to the revision of the commit to staging's folder.
+  // Production returns to the ReleaseSet's revision from the commit `staging`. That commit did not change production's
+  // folder, so the CLI must name the version after the commit `both`.
   assert.match(await team.run(ROLLBACK), RegExp(`from \\w+ \\(${short(prod)}\\) to \\w+ \\(${short(both)}\\)`));
   assert.match(await team.run("status releaseset/web"), RegExp(`Pin: +\\w+ \\(${short(both)}\\)`));
   await team.expect("3 2");

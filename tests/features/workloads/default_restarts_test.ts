@@ -120,7 +120,8 @@ testFleet("a Secret that is renewed on the cluster restarts nothing", {
   assert.deepEqual(await listRestarted(), []);
 });
 
-// With `restartOnConfigChange: false`, Convoy stores the same Renders as version 0.5.0 did by default.
+// This imitates an upgrade from Convoy 0.5.0, which by default stored no configuration digests with the rendered
+// manifests. `restartOnConfigChange: false` has the same effect.
 testBoth("Renders without digests restart only for their configuration", {
   ...CHART,
   ...inChart({ ...settings("1"), ...reader("env", ENV), ...reader("db", mount()) }),
@@ -138,7 +139,8 @@ testBoth("Renders without digests restart only for their configuration", {
   assert.deepEqual(await listRestarted(), ["web"]);
   for (const id of ["3", "2"]) await app.rollBack(id);
   assert.deepEqual(await listRestarted(), ["web"]);
-  // Skip the rest for a set, whose rollback would also restore the template with `restartOnConfigChange: false`.
+  // Skip the rest for a ReleaseSet. Its rollback would also restore its earlier `spec.template`, which has
+  // `restartOnConfigChange: false`.
   if (app.isSet) return;
   assert.match(await app.rollBack("1"), /not restarted: Deployment\/db\./);
   assert.deepEqual(await listRestarted(), ["env", "web"]);

@@ -1,5 +1,6 @@
 /**
- * A Pod template that ran with zero replicas in one step is not promoted to a cluster that sets its own replica count.
+ * Tests that a ReleaseSet does not promote a Pod template that no Pod has run. Here staging has zero replicas, and
+ * production has Pods only because something other than Git, such as an autoscaler, sets its replica count.
  */
 import assert from "node:assert/strict";
 import { CLUSTERS } from "../../../shared/api/mod.ts";

@@ -1,4 +1,7 @@
-/** A lost node causes no rollback, and is no reason to pass a version that no Pod has run. */
+/**
+ * Tests rollouts while a node has stopped reporting. The lost node must not cause a rollback, and a rollout must not
+ * succeed unless some Pod has run the new version.
+ */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { PODS } from "../../../shared/cluster/health/mod.ts";
@@ -30,7 +33,10 @@ async function readResults(fleet: SimulatedFleet): Promise<string> {
   return status!.history!.map(({ result }) => result).join(" ");
 }
 
-/** Installs everything but the DaemonSet's Pods on node-1, and then adds two nodes. */
+/**
+ * Installs the application while node-1 is the only node, and then adds two nodes. All Pods therefore run on node-1,
+ * except that a DaemonSet also gets a Pod on each new node.
+ */
 async function install(fleet: SimulatedFleet, isSet = false): Promise<void> {
   if (isSet) await installSet(fleet, {}, { timeout: "1m" });
   else await fleet.applyRelease("web", "c1", { ...inGit("web"), ...SPEC });

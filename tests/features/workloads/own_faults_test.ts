@@ -193,7 +193,7 @@ for (const [message, seconds] of [[OUTAGE, 200], ["etcdserver: leader changed", 
     await fleet.run(seconds);
     assert.doesNotMatch(await fleet.output("status"), /is not deployed/);
     staging(fleet).sim.faults.set({});
-    // The next attempt follows a random backoff, and the Pods must then stay up.
+    // The duration varies: Convoy retries the apply after a random backoff, and the new Pods must then stay up.
     while (wait.code === undefined) await fleet.run(5);
     assert.deepEqual([await fleet.read("web"), wait.code], ["2 -", 0], wait.output);
   });

@@ -1,4 +1,7 @@
-/** Commit statuses, `convoy status --revision` and messages report a success only once the new Pods have stayed up. */
+/**
+ * Tests that commit statuses, `convoy status --revision` and Slack notifications report a success only once the new
+ * Pods have stayed up for a while.
+ */
 import assert from "node:assert/strict";
 import { NOTIFICATIONS, SECRETS } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";

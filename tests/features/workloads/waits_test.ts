@@ -1,6 +1,6 @@
 /**
- * A command that waits for a rollout succeeds only once the new Pods have stayed up. Nothing else is delayed by that
- * period.
+ * Tests that a command that waits for a rollout succeeds only once the new Pods have stayed up for 30 seconds. Only
+ * such commands wait for those 30 seconds.
  */
 import assert from "node:assert/strict";
 import { API_VERSION, type Release, RELEASES } from "../../../shared/api/mod.ts";

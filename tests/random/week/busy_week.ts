@@ -53,8 +53,8 @@ class BusyWeek {
   }
 
   /**
-   * Pushes the updates and fetches them together. Then waits for each commit as CI would: for its application's staging
-   * step, or for the root if it has no application.
+   * Pushes the updates and makes Convoy fetch them together. Then runs `convoy wait` for each commit, as CI would. It
+   * waits for the staging step of the commit's application, or for the Release `ROOT` if the commit has no application.
    */
   async #runMinute(updates: readonly Update[]): Promise<void> {
     const commits: Commit[] = [];

@@ -73,7 +73,8 @@ export function readState(
   unverified?: number,
 ): Claim[] {
   if (words[0] !== "Ready") return [];
-  // A Release that only observes has no rollout and prunes nothing. It is Ready if the objects of its Render match.
+  // An observe-only Release neither rolls out nor prunes, so `Ready` does not imply that it has. It only means that the
+  // live objects match the rendered manifests.
   const isObserving = words.includes("Observed");
   const says = READY.filter((statement) => !isObserving || statement !== "rolledOut");
   if (!words.includes("Pinned")) says.push("unpinned");

@@ -1,4 +1,4 @@
-/** Renames, moves and removals of a ReleaseSet in the whole-system test. */
+/** Runs a fixed script of the whole-system test (see README.md) that renames, moves and removes a ReleaseSet. */
 import assert from "node:assert/strict";
 import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";

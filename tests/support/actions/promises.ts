@@ -1,6 +1,6 @@
 /**
- * A table of states and actions for the CLI and the dialogs. It compares what a preview has promised with what the cluster
- * then does.
+ * Checks that the preview of an action, such as a rollback, matches what then happens on the cluster. The tests of the
+ * CLI and of the web UI's dialogs share this table of actions and starting states.
  * @module
  */
 import assert from "node:assert/strict";
@@ -12,14 +12,25 @@ import { condition, CONFIG_MAPS, DEPLOYMENTS, NS, type System } from "../../harn
 import { eventually } from "../base/mod.ts";
 
 export interface UserAction {
-  /** `Step` is the only step of a ReleaseSet, and needs an approval. `Set` is a ReleaseSet whose step needs none. */
+  /**
+   * What the action is performed on. `Step` is a ReleaseSet whose only promotion step needs an approval. `Set` is a
+   * ReleaseSet that needs no approval.
+   */
   target: "Release" | "Step" | "Set";
-  /** NAME stands for the name of the Release or the set, and RENDER for the pending Render. */
+  /**
+   * The CLI arguments. NAME stands for the name of the Release or ReleaseSet, and RENDER for `status.next.renderRef`.
+   */
   command: string;
   button: string;
-  /** The version that the action deploys. The cluster has version 2, which has added an object, and 3 may be pending. */
+  /**
+   * The version that the cluster has after the action. Normally it has version 2 before, which has one object more than
+   * version 1. Version 3, if committed, is waiting to be deployed.
+   */
   to: "1" | "2" | "3";
-  /** A patch of the Release's spec, and a command, that make version 3 or a prune wait for the action. */
+  /**
+   * `spec` is a patch of the Release's spec, and `after` is a command that runs before the action. They make version 3,
+   * or a prune, wait for the action.
+   */
   spec?: object;
   after?: string;
   /** The version that the cluster has before the action, unless that is 2. */
@@ -58,7 +69,7 @@ const ACTIONS = {
   },
 } satisfies Record<string, UserAction>;
 
-/** The commands that begin and end a state. RELEASE stands for the name of the Release. */
+/** Maps each starting state to the `convoy` commands that enter and leave it. RELEASE stands for the Release's name. */
 const STATES = {
   "nothing holds it": [],
   "its cluster has a manual edit": [],
@@ -107,7 +118,7 @@ export async function convoy(system: System, line: string): Promise<string> {
   return `${out}\n${err}`;
 }
 
-/** Runs each row as a step of the test, with its own application on the cluster c1. */
+/** Runs each of `ROWS` as a test step, with its own application on the cluster c1. */
 export async function checkPromises(t: Deno.TestContext, system: System, perform: Perform): Promise<void> {
   const cluster = await system.cluster().client();
   using stack = new DisposableStack();
@@ -238,7 +249,8 @@ class Application {
     assert.equal(promises("deletes", "added"), added === undefined, promise);
     assert.equal(promises("reverts", "static"), isEdited, promise);
     assert.equal(await this.#read(`${name}-static`, "owner"), "git");
-    // A preview shows the diff unless the action leaves the pending revision where it is.
+    // The preview must show the diff if the action changes the version. The exception is version 3 while something else
+    // still blocks it (`cause`).
     if (action.to !== (action.from ?? "2") && (action.to === "1" || !cause)) {
       assert.match(promise, new RegExp(`(^\\s*|\\t)\\+ .*version: .?${action.to}`, "m"));
     }
@@ -269,7 +281,7 @@ class Application {
     );
   }
 
-  /** Waits until the controllers have decided about the request. */
+  /** Waits until the Release, and its ReleaseSet if it has one, have reconciled their current generation. */
   async #untilReconciled(): Promise<void> {
     const owners: [Resource, string][] = this.action.target === "Release" ? [] : [[RELEASE_SETS, this.name]];
     for (const [resource, name] of [...owners, [RELEASES, this.release] as const]) {

@@ -26,7 +26,10 @@ EnginePool.prototype.run = function (job) {
   return run.call(sharedPool, job);
 };
 
-/** Until the result is disposed, all pools use one worker that stays running. Starting one is slow. */
+/**
+ * Makes every `EnginePool` render in one shared worker that stays running, until the result is disposed. Starting a
+ * worker for Helm and Kustomize is slow.
+ */
 export function shareEngineWorker(): Disposable {
   sharers++;
   return { [Symbol.dispose]: () => void sharers-- };

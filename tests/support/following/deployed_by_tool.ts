@@ -1,4 +1,8 @@
-/** A following root, and a cluster on which the test writes what the other tool would have deployed. @module */
+/**
+ * Sets up Convoy to follow an Argo CD or Flux repository. The test plays that tool, by writing to the cluster the
+ * objects that the tool would have deployed.
+ * @module
+ */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import type { KubeClient, Resource, Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -26,7 +30,7 @@ export class DeployedByTool {
     return this.fleet.until(() => this.fleet.describe(RELEASES, release, condition), expected);
   }
 
-  /** Waits until the Release matches, and checks the comparison that `convoy switch` also makes. */
+  /** Waits until the Release is InSync. Then checks that `convoy diff` is empty, and that nothing blocks a switch. */
   async expectMatch(release: string): Promise<void> {
     await this.fleet.run(5);
     await this.until(release, "InSync", /^InSync/);
@@ -34,7 +38,10 @@ export class DeployedByTool {
     assert.equal((await this.root.get(release)).spec.convertedFrom!.blockers, undefined);
   }
 
-  /** Switches the Release, and checks that these objects change only in the metadata that tracks their owner. */
+  /**
+   * Lets Convoy take over deploying the Release, and checks that `objects` change only in their ownership metadata.
+   * @param tracking matches the keys of the other tool's labels and annotations, which may change too
+   */
   async expectTakeover(release: string, objects: [Resource, string][], tracking = /^$/): Promise<void> {
     const read = (): Promise<object[]> =>
       Promise.all(objects.map(async ([resource, name]) => {
@@ -56,7 +63,10 @@ export class DeployedByTool {
   }
 }
 
-/** Registers a test with the root `c1`. Each render of a chart gets new random values. */
+/**
+ * Registers a test in which a Release named `c1` follows the repository `followed`. Each render of a chart gets new
+ * random values.
+ */
 export function testDeployed(name: string, followed: Followed, run: (tool: DeployedByTool) => Promise<void>): void {
   Deno.test(name, async () => {
     await using stack = new AsyncDisposableStack();

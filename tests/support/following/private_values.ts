@@ -1,4 +1,8 @@
-/** A hub and a cluster with the objects of Argo CD or Flux. No output of a command may have a private value. @module */
+/**
+ * Starts Convoy and a cluster with the CRDs of Argo CD or Flux. Every command that runs through it is checked not to
+ * print a private value, such as a password that exists only on the cluster.
+ * @module
+ */
 import assert from "node:assert/strict";
 import { NAMESPACES, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
@@ -31,7 +35,10 @@ export async function startTool(namespace: string, kinds: Resource[]) {
     system,
     client,
     convoy,
-    /** Checks that the applications match the cluster, and that no Release shows a private value. */
+    /**
+     * Runs `convoy bootstrap --from`, and returns the Releases. Checks that all applications match the cluster, and
+     * that no Release contains a private value.
+     */
     async bootstrap(tool: string): Promise<Release[]> {
       const output = await convoy(`bootstrap --from ${tool} --cluster prod --git ${system.repository.url}`);
       assert.match(output, /match the cluster: (\d) of \1\n/);

@@ -14,7 +14,10 @@ const SKIP = "argocd.argoproj.io/skip-reconcile";
 const REFRESH = "argocd.argoproj.io/refresh";
 const DESTINATION = { server: LOCAL, namespace: "default" };
 const AUTOMATED_POINTER = "/spec/syncPolicy/automated";
-/** Matches a patch that only extends `until` in the switch record. Such patches are not counted as writes. */
+/**
+ * Matches a patch with which `convoy switch` only extends its deadline, `until`, in the annotation
+ * `convoy.kumodo.io/switch`. Such patches are not counted as writes.
+ */
 const RENEWAL =
   /^\{"metadata":\{"resourceVersion":"\d+","annotations":\{"convoy.kumodo.io\/switch":"(\\.|[^"])*"\}\}\}$/;
 
@@ -110,7 +113,7 @@ export class SimulatedParents {
     while (command.output === undefined) {
       await this.onTick?.();
       await this.reconcile();
-      // An interrupted command only waits for its time limits.
+      // Once the command's writes are cut off, it only waits for its timeouts, so time can advance in larger steps.
       await this.fleet.run(writes.length >= limit ? 15 : 1);
     }
     return { code: command.code!, output: command.output };

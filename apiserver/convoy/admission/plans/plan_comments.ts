@@ -5,8 +5,9 @@ import { equalJson, isObject, type JsonObject } from "../../../../shared/base/js
 import type { Permission } from "../permissions.ts";
 
 /**
- * Returns the permissions that a user needs to make a Notification post plans: `get` on `releases/diff` in each namespace
- * whose plans it posts. An update needs none if it changes neither the selected plans nor their destination.
+ * Returns the permissions that a user needs to write a Notification that posts plans on pull requests. Plans contain
+ * diffs, so the user needs `get` on `releases/diff` in each namespace whose plans are posted. An update needs no
+ * permission if it leaves `type`, `secretRef` and `commitStatus` unchanged.
  */
 export function listCommentPermissions(object: JsonObject, old: JsonObject | undefined): Permission[] {
   const spec = getObject(object, "spec");

@@ -3,7 +3,7 @@ import { createStore } from "../store.ts";
 import { canRefresh, refreshSession } from "./refresh.ts";
 import { session, signOut } from "./session.ts";
 
-/** The number of lists and other requests that wait to be sent again. */
+/** The number of requests and watches that have lost the server and are being retried. */
 export const disconnectedRequests = createStore(0);
 
 export const MAX_RETRY_MS = 5_000;

@@ -37,8 +37,8 @@ export interface ListOptions<T> {
   skip?: boolean;
   format?: ListFormat<T>;
   /**
-   * Whether to poll instead of watching if the browser has so few connections that watches must take turns. This keeps
-   * the list from delaying other watches.
+   * Marks a list as less important: over HTTP/1.1, it is polled instead of watched. Browsers allow only six such
+   * connections per server, so watches take turns to use them, and one more watch would delay the others.
    */
   isSecondary?: boolean;
   /** Lists again whenever this value changes. */
@@ -116,8 +116,9 @@ export function useCanI(access: Access): boolean | undefined {
 export type StaleCauses = Partial<Record<string, string>>;
 
 /**
- * Returns which conditions are stale, for one Release or for all. It polls the API server's warnings,
- * because they need no permission on Leases, and because a stopped loop causes no watch event.
+ * Returns which conditions are stale and why, for one Release or for all. It polls the API server and reads the
+ * `Warning` headers. Reading the heartbeat Leases directly would need another permission, and a watch of Releases gets
+ * no event when a controller or the observer stops.
  */
 export function useStale(namespace: string, release?: string): StaleCauses {
   const path = release ? apiPath(RELEASES, namespace, release) : `${apiPath(RELEASES, namespace)}?limit=1`;

@@ -8,7 +8,7 @@ const collator = new Intl.Collator("en", { numeric: true });
 export interface FilterProps {
   /** The query parameter, such as `cluster`. */
   name: string;
-  /** The text while nothing is selected. */
+  /** The label that the drop-down shows while it filters nothing, such as "All clusters". */
   all: string;
   options: ReadonlySet<string>;
   format?(value: string): string;

@@ -5,7 +5,7 @@ import { useQuery } from "../router.ts";
 
 export interface Sortable<T> {
   title: string;
-  /** Makes the column sortable. Numbers in a text sort by their value. */
+  /** Returns the row's sort key, and makes the column sortable. Strings sort naturally: `web-2` precedes `web-10`. */
   sortBy?(row: T): string | number | undefined;
 }
 

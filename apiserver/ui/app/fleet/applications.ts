@@ -11,8 +11,8 @@ export const SET_LABEL = `${GROUP}/release-set`;
 
 export interface FleetFilter {
   /**
-   * The search text. Its words match names, the version and the last change. Its label selectors match the labels of
-   * the Release and its set.
+   * The search text. Its words are looked up in a Release's name, application, cluster and version, and in the author
+   * and subject of its last change. Its label selectors match the labels of the Release and its ReleaseSet.
    */
   query?: string;
   cluster?: string;
@@ -27,7 +27,8 @@ export function useFleetReleases(
   skip = false,
 ): Loaded<FleetRelease[]> {
   const format = useMemo(createTableFormat, []);
-  // Cells become stale without a watch event when a controller or the observer stops, so list again then.
+  // List again whenever `stale` changes. When a controller or the observer stops, the server starts to return "Stale"
+  // in the table's cells, but sends no watch event.
   const list = useList(RELEASES, { namespace, labelSelector, skip, format, refresh: JSON.stringify(stale) });
   return { ...list, data: useMemo(() => list.data && sortByUrgency(list.data), [list.data]) };
 }

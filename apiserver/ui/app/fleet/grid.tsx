@@ -71,7 +71,8 @@ export function Grid({ rows: unsorted, columns }: { rows: Line[]; columns: Line[
   const [firstRow, endRow] = visibleRange(top, height, ROW_HEIGHT, rows.length);
   const [firstColumn, endColumn] = visibleRange(left, width - headerWidth, columnWidth, columns.length);
   const props = { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth, hasChanges };
-  // The links depend on the query, and `useSorted` renders this component again when that changes.
+  // The table's links include the URL's query string, so rebuild the table when that changes. `useSorted` subscribes to
+  // the URL, which makes this component render again.
   const table = useMemo(() => <GridTable {...props} />, [...Object.values(props), location.search]);
   return (
     <div

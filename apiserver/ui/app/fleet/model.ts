@@ -51,7 +51,7 @@ export interface FleetRelease extends KubeObject {
   application: string;
   /** The Argo CD or Flux object, as `KIND NAMESPACE/NAME`, or "". It tells apart applications with one name. */
   origin: string;
-  /** The name in Argo CD or Flux, if the Release was converted from one of them. */
+  /** The application's name in Argo CD or Flux, if the Release was converted from an object of one of these tools. */
   title?: string | undefined;
   lastChange?: LastChange | undefined;
   cluster: string;

@@ -1,4 +1,4 @@
-/** Loads what the list of problems needs besides the table of Releases. @module */
+/** Finds the problems that the Fleet page lists, and loads the objects that this needs besides the Releases. @module */
 import { useMemo } from "preact/hooks";
 import type { ReleaseInventory, ReleaseSet } from "../../../../shared/api/mod.ts";
 import { NOTIFICATIONS } from "../../../../shared/api/browser/mod.ts";
@@ -15,12 +15,15 @@ import { apiPath, CLUSTERS, RELEASE_INVENTORIES, SOURCE_RESOURCES } from "../api
 import { SET_LABEL } from "./applications.ts";
 import { CHILD_FAILING, type FleetApplication, type FleetRelease } from "./model.ts";
 
-/** The most parent Releases whose inventories are loaded. Each inventory needs a request. */
+/**
+ * The maximum number of ReleaseInventories to load, at one request each. They are loaded for Releases that apply other
+ * Releases, to find out which of those children cause a problem.
+ */
 const MAX_PARENTS = 30;
 /** Matches a set's name that was shortened to fit in a label. Such a name ends with a digest. */
 const SHORTENED_NAME = /^.{40,}-[0-9a-f]{10}$/;
 
-/** The data from which problems are found, besides the Releases. The page's filters do not change it. */
+/** The inputs of {@link findProblems} other than the Releases. The Fleet page's filters do not apply to them. */
 export interface Surroundings {
   /** The ReleaseSets. Undefined while they load, or if the user may not list them. */
   sets: readonly ReleaseSet[] | undefined;
@@ -91,7 +94,10 @@ export function isRepeatingParent(release: FleetRelease, { repeatingParents }: P
   return repeatingParents.size > 0 && repeatingParents.has(toKey(release));
 }
 
-/** Returns the applications for display. A parent that fails only because of a child is shown as waiting instead. */
+/**
+ * Returns the applications with adjusted states for display. If a Release fails only because a Release or ReleaseSet
+ * that it applies fails, its state becomes Waiting. The failure is then shown once, where it occurs.
+ */
 export function markFailingParents(applications: readonly FleetApplication[], list: ProblemList): FleetApplication[] {
   const isRepeating = (release: FleetRelease): boolean =>
     release.state === "Failing" && isRepeatingParent(release, list);

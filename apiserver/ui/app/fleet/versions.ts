@@ -26,7 +26,7 @@ export interface RowVersions {
 type Tags = Map<string, string>;
 
 const CHART = "chart ";
-/** The most images with the same tag that a label names. For more, it shows their number. */
+/** A version label names at most this many images that share a tag. With more, it reads like `1.5 (3 images)`. */
 const MAX_NAMED = 2;
 const rows = new WeakMap<Line, RowVersions>();
 
@@ -45,8 +45,8 @@ function compare(releases: FleetRelease[]): RowVersions {
   const differing = names.filter((name) => all.some((tags) => tags.get(name) !== all[0]!.get(name)));
   const shown = differing.length > 0 ? differing : names.filter((name, index) => index === 0 || name === CHART);
   const hasCommonImage = names.some((name) => name !== CHART && all.every((tags) => tags.has(name)));
-  // The first name is the main image. A list of the maximum length is an exception, because it starts with the images
-  // that changed last.
+  // Take the first image as the application's main image, unless the list has reached its length limit. Such a list may
+  // have been cut, and starts with the most recently changed images instead.
   const main = names.length < MAX_STEP_VERSIONS ? names[0] : undefined;
   function toLabel(tags: Tags): string {
     const own = shown.filter((name) => tags.has(name));
@@ -56,8 +56,8 @@ function compare(releases: FleetRelease[]): RowVersions {
     if (own.length > MAX_NAMED && !own.includes(CHART) && new Set(own.map((one) => tags.get(one))).size === 1) {
       return `${tags.get(own[0]!)} (${own.length} images)`;
     }
-    // For the application's main image, show the tag without the name. If a Release has none of the images that differ
-    // between clusters, show its own first image.
+    // Show only the tag for the application's main image (`1.5`), and the name too for others (`redis:7`). If this
+    // Release has none of the images in `shown`, fall back to its first image.
     return own.map((name) => `${name === main && own.length <= MAX_NAMED ? "" : name}${tags.get(name)}`).join(
       ", ",
     ) ||

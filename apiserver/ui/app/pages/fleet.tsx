@@ -286,8 +286,8 @@ function SearchBox(): JSX.Element {
 }
 
 /**
- * Says that no Release matches, and lists the commits that do. The table has only the last change of each Release, so
- * the server is asked to search the earlier commits.
+ * Says that no Release matches the search text, and lists the commits that match it. The commits are searched on the
+ * server, because the page's table knows only the last commit that changed each Release.
  */
 function NoMatch({ anyRelease }: { anyRelease: FleetRelease | undefined }): JSX.Element {
   const namespace = useNamespace();

@@ -20,8 +20,8 @@ import { type FleetApplication, type FleetRelease, TONES } from "../fleet/model.
 
 const SHOWN = 6;
 /**
- * The number of problems that each click on the button for more adds to the list. It is limited because each listed
- * Release can need a request.
+ * The number of problems that each click on the "N more" button adds to the list. The button does not add all of them,
+ * because `ReleaseRemedy` may fetch the Release of each listed problem.
  */
 const SHOWN_MORE = 30;
 
@@ -32,8 +32,9 @@ export function Causes(
 ): JSX.Element | null {
   const [limit, setLimit] = useState(SHOWN);
   if (problems.length === 0) return null;
-  // Always show the first stale and the first waiting problem. Otherwise, failures could hide stale results, all
-  // approvals, or a crash loop whose rollout has not timed out yet.
+  // Always show the first problem in the state Stale and the first in the state Waiting, even beyond the limit.
+  // Otherwise, a long list of failures could hide that health results are outdated (Stale), or that a rollout needs an
+  // approval or has a crash loop but has not timed out yet (both Waiting).
   const kept = ["Stale", "Waiting"].map((wanted) => problems.find(({ state }) => state === wanted));
   const shown = problems.filter((problem, index) => index < limit || kept.includes(problem));
   return (

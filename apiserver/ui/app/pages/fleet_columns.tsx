@@ -1,4 +1,4 @@
-/** The columns of the Fleet's list. @module */
+/** Defines the columns of the list view on the Fleet page. @module */
 import { OVERALL_STATES, parseVersionChange } from "../../../../shared/api/state/mod.ts";
 import { RELEASES } from "../api/resources.ts";
 import { Badge, type Column, Icon, NameLink, SIGNAL_TITLES, SIGNALS } from "../components/mod.ts";

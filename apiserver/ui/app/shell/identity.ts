@@ -1,4 +1,4 @@
-/** Finds out who the user is, and in which namespace the lists start. @module */
+/** Finds out who the user is, and which namespace the UI selects when it opens. @module */
 import { requestJson, untilAnswered } from "../api/client.ts";
 import { canI } from "../api/hooks.ts";
 import { RELEASES } from "../api/resources.ts";
@@ -6,7 +6,7 @@ import { settings } from "../api/session.ts";
 
 export interface Identity {
   user: string;
-  /** The namespace in which the lists start. Empty if the user may list Releases in all namespaces. */
+  /** The namespace that the UI selects when it opens. Empty if the user may list Releases in all namespaces. */
   namespace: string;
   /** The namespaces in which the user may list Releases, if the user may not list them in all namespaces. */
   namespaces: string[];

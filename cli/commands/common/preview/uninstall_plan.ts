@@ -36,7 +36,10 @@ export interface UninstallPlan {
   /** Unset if the Render cannot be read. */
   hooks: UninstallPreview["hooks"] | undefined;
   holds: string[];
-  /** Whether the plan is for a deletion that cannot uninstall anything until the Release is unpaused. */
+  /**
+   * Whether the Release is paused, so that deleting it would uninstall nothing until it is unpaused. It is false unless
+   * the Release is to be deleted together with its objects.
+   */
   isPaused: boolean;
   /** The Releases of its namespace that read values from the deleted objects. */
   readers: string[];

@@ -54,7 +54,8 @@ export async function unpinRelease(
   const query = { revision: fix, reason: options.reason || undefined };
   const request = { method: "DELETE", path: `${path}/pin`, query } as const;
   const release = await sendAction<Release>(client, request, options, io.printError);
-  // Unpinning starts a fetch, so the response may not show the newest revision. Wait before describing it.
+  // Unpinning makes the controller fetch the source again, so the response may not have the newest revision yet. Wait
+  // for that fetch before telling the user which revision is the newest.
   if (rollback && !dryRun) {
     const isFetching = !fix && isReconciled(release);
     const synced = isFetching && await warnOnFailure(waitForSync(client, release, brief), io.printError);

@@ -12,8 +12,9 @@ export interface ClusterContext extends PlanContext, Uses<"release" | "target" |
   findings: Findings;
   peers: PlannedPeers;
   /**
-   * Describes a move of the application, or of one of its ancestors, to another parent. It is set only if Argo CD or
-   * Flux can uninstall the application because of that move.
+   * Describes how the change moves the application, or one above it, from one parent application (such as an app of
+   * apps) to another. It is set only if Argo CD or Flux can uninstall the application, which happens if the old parent
+   * prunes it before the new parent applies it.
    */
   parentChange?: string | undefined;
 }

@@ -51,8 +51,8 @@ export async function checkPodReferences(
 }
 
 /**
- * Returns a custom resource whose operator may create the referenced Secret or ConfigMap. It searches the objects that
- * the affected Releases have in the namespace of the reference.
+ * Returns a custom resource whose operator may create the Secret or ConfigMap that a Pod refers to, such as an
+ * ExternalSecret. It searches that namespace's manifests in the Releases that the planned change affects.
  */
 function findNearCreator({ peers, shown }: ReportContext, { namespace, name }: Reference): Unstructured | undefined {
   const near = peers.listWith(shown).flatMap(({ release, objects = [] }) =>

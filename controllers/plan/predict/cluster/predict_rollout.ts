@@ -327,8 +327,8 @@ function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): 
   const { deployed } = rollout;
   const finders = listHiddenRenders(ctx, rollout).map((objects) => ({
     find: createCounterpartFinder(objects),
-    // Mask only the deployed Render. The base is rendered with placeholders instead, which also hide a secret that
-    // consists of plain words.
+    // Mask only the manifests that are deployed now. The manifests from before the change need no mask, because they
+    // are rendered with placeholders for secret values. A placeholder also hides a secret made of plain words.
     findMasked: objects === deployed?.objects && objects !== rollout.base?.real
       ? createMaskedFinder(ctx.release, deployed)
       : undefined,
@@ -406,7 +406,8 @@ async function omitProvenHooks(
 ): Promise<RenderHook[]> {
   const { release, findings } = ctx;
   if (!maySkipHooks(release, hooks) || !results.some(({ live }) => live)) return hooks;
-  // Hidden values are not compared with live ones, because the result would confirm a guess of a secret.
+  // Compare the manifests with the live objects only if no secret values are involved. Otherwise the author of the
+  // change could guess a secret, and learn from the skipped hooks whether the guess is right.
   const isComparable = rollout.merged.isExact && listHiddenRenders(ctx, rollout).length === 0;
   const { phases: proven, reason } = isComparable
     ? await findProvenPhases(ctx, { objects, hooks })
@@ -432,8 +433,8 @@ function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview):
 }
 
 /**
- * Returns a message if the Release's first rollout waits for a manual sync. It does so if it would change objects that
- * belong to a Release that the hub no longer has.
+ * Returns a message if the Release's first rollout will wait for a manual sync. It waits if it would change the
+ * cluster, and one of its objects is still labeled as owned by a Release that no longer exists in Convoy's API server.
  */
 function describeOverwrites({ release }: ClusterContext, results: readonly ObjectPreview[]): string | undefined {
   if (activeRender(release.status)) return undefined;

@@ -184,8 +184,9 @@ async function findDoubt(ctx: ReportContext & Surroundings, preview: CheckedPrev
 }
 
 /**
- * Whether all of the `fields` have only approximate values, such as placeholders. One exact field is enough to predict
- * a rejection or a recreation. Without `fields`, it checks the object as a whole.
+ * Whether all of the `fields` have values that may differ from those of the real rollout, such as placeholders. If even
+ * one field has its real value, the plan can trust a dry run that rejects or recreates the object because of these
+ * fields. Without `fields`, it checks the object as a whole.
  */
 async function areApproximate(ctx: ReportContext, key: EntryKey, fields: readonly string[] = []): Promise<boolean> {
   for (const field of fields.length > 0 ? fields : [""]) if (!await ctx.isApproximate(key, field)) return false;

@@ -32,7 +32,9 @@ interface Versions {
   merged: Unstructured;
   /** The manifests that the author of the change may read. */
   shown: (Unstructured | undefined)[];
-  /** The object's manifests in the Release's retained Renders, with their hidden values masked. */
+  /**
+   * The object's manifest in each Render (snapshot of manifests) that the Release stores, with secret values masked.
+   */
   masked?: (Unstructured | undefined)[];
   /** The base with its real values. */
   real: Unstructured | undefined;
@@ -50,12 +52,12 @@ const PUBLIC_FIELD = new RegExp(`^/spec/(.*/)?(${
   ].join("|")
 })$`);
 /**
- * The fields whose live values count as public in a PersistentVolumeClaim or a Namespace that an uninstall has left
- * behind.
+ * Matches the fields whose live values a plan need not keep secret, in a PersistentVolumeClaim or a Namespace that an
+ * uninstall has left on the cluster.
  */
 const LEFT_FIELD =
   /^\/(metadata\/(labels\/|annotations\/helm\.sh\/resource-policy$)|spec\/(accessModes|resources|storageClassName))/;
-/** Like `PUBLIC_FIELD`, for Convoy's own kinds. */
+/** Matches the fields of Convoy's own kinds that have defaults. A plan need not keep their live values secret. */
 const HUB_DEFAULT = new RegExp(`^/spec/(.*/)?(${
   [
     "clusterWave|desiredState|timeout|interval|pruneHandover|scope|serviceAccountName|count|path|version|key|mode|limit",
@@ -100,10 +102,12 @@ export async function withholdGuesses(
     const manifest = !findShown(key) && isKeptSecret(live, release) &&
       createManifestFinder(input.rendered.objects, release)(key);
     const kept = manifest && withKeptValues(release, key, { manifest, live, probe: await (probe ??= rollout.probe()) });
-    // Skip a Secret with kubectl's last-applied annotation, because that has a copy of the data.
+    // Do not repeat the dry run if the manifest has kubectl's last-applied annotation. The annotation is a copy of the
+    // Secret's data, and `withKeptValues` has not replaced the values in it.
     if (kept && !kept.metadata.annotations?.[LAST_APPLIED]) {
       const result = await previewInstead(input, key, kept);
-      // Use only a successful dry run. A rejection may be due to a substitute value, and may quote a live value.
+      // Report the repeated dry run only if it succeeded. A rejection may be caused by the dummy values that
+      // `withKeptValues` inserts, and its message may quote a live value of the Secret.
       if (result && !result.cause && !result.error && !result.effect) return { ...result, note: KEPT_SECRET };
     }
     let versions: Versions = { merged, shown: [findShown(key), findDeployed(key)], real: findReal(key) };
@@ -121,8 +125,9 @@ export async function withholdGuesses(
     if (paths.length > 0 && ownership === "own") {
       const { plain, masked } = await (retained ??= loadRetainedRenders(ctx, isPublic));
       const shown = [...versions.shown, ...plain.map((find) => find(merged))];
-      // The cluster may run another Render than the base, so a checksum that was replaced with `SUBSTITUTE` may really
-      // equal the live one. Count each replaced checksum as a guess.
+      // Treat each Pod annotation that was replaced with `SUBSTITUTE`, typically a checksum, as a guess of a secret
+      // value. The cluster may run other manifests than those from just before the change, so the annotation's real
+      // value may equal the live one although the dry run shows a difference.
       const substituted = Object.entries(getPodAnnotations(merged)).filter(([, value]) => value === SUBSTITUTE);
       paths = [
         ...findGuesses({ ...versions, shown, masked: masked.map((find) => find(merged)) }, live),
@@ -148,8 +153,9 @@ export async function withholdGuesses(
 }
 
 /**
- * Repeats the dry run of a workload with the live values of the Pod annotations in `names`, which are typically
- * checksums. Returns the result only if the other edits alone get the workload rejected, recreated or restarted.
+ * Repeats the dry run of a workload, with the Pod annotations in `names` (typically checksums) reset to their live
+ * values. Returns the result only if the workload is still rejected, recreated or restarted, because that outcome does
+ * not depend on those annotations.
  */
 async function previewWithLiveAnnotations(
   input: Required<ObjectsInput>,
@@ -190,9 +196,11 @@ function getPodAnnotations(workload: Unstructured): ReturnType<typeof getObject>
 }
 
 /**
- * Loads the Release's retained Renders, and returns a function for each that finds an object's manifest in it. Live
- * objects can come from any of them, because a cluster can be behind the base or have an unfinished rollout.
- * @param isPublic whether the base and the active Render have no hidden values. Otherwise all Renders are masked
+ * Loads the Renders (snapshots of manifests) that the Release stores. For each, it returns a function that finds an
+ * object's manifest in that Render. A live object can come from any of them, because the cluster can be behind the
+ * branch or have an unfinished rollout.
+ * @param isPublic whether neither the manifests from before the change nor the deployed ones have secret values. If
+ * false, every Render is masked
  */
 async function loadRetainedRenders(
   { release, client }: ClusterContext,
@@ -211,8 +219,8 @@ async function loadRetainedRenders(
 
 /**
  * Returns a function that finds an object's manifest in the Render. The manifest is masked as in a diff, and the values
- * of looked-up Secrets are masked too. The function finds nothing if the Render has Secret inputs, or does not record
- * which parts to mask.
+ * that Helm's `lookup` read from Secrets are masked too. The function finds nothing if masking would be unreliable: the
+ * Render was made from other secret data, such as a Secret with Helm values, or does not record which parts to mask.
  */
 export function createMaskedFinder(release: Release, render: StoredRender): Finder {
   const records = [render.hiddenSpans, ...render.lookedUpSecrets ? [render.lookupSpans] : []];
@@ -227,8 +235,9 @@ export function createMaskedFinder(release: Release, render: StoredRender): Find
 }
 
 /**
- * Returns the paths of the fields in which the merged manifest may guess a hidden value. A live value counts as hidden
- * if it is in no manifest that the change's author may read, no matter who has set it.
+ * Returns the paths of the fields in which the change overwrites a hidden value. A dry run would tell the change's
+ * author whether the new value equals the hidden one, and so confirm a guess of it. A live value counts as hidden if it
+ * is in no manifest that the author may read, no matter who has set it.
  */
 function findGuesses({ merged, shown, masked = [], real }: Versions, live: Unstructured): string[] {
   const listPaths = (from: Unstructured | undefined, to: Unstructured | undefined) =>

@@ -21,7 +21,7 @@ const REQUIRED_VARIABLE = /(?<!\$)\$\{#?([A-Za-z_]\w*)(?!\w|:?[=?+-])/g;
 
 /**
  * Prepares the render job of a Release without reading its cluster. Unknown values and variables get placeholders.
- * @throws as `prepare` and {@link ValuesReader.read} do
+ * @throws any error from `prepare` or {@link ValuesReader.read}
  */
 export async function prepareOffline(
   { standIn, values: reader }: { standIn: ClusterStandIn; values: ValuesReader },
@@ -62,7 +62,8 @@ export async function prepareOffline(
   const inputs = { ...values, ...placeholders.sops, keyService: () => Promise.resolve(new Uint8Array()) };
   if (!unknownVariables) return await prepare(inputs);
 
-  // A ConfigMap or Secret with variables is missing, so find their names in the files and give each a placeholder.
+  // A ConfigMap or Secret that defines substitution variables is missing. Find the names of the variables in the source
+  // files, and give each variable a placeholder.
   const known = new Set([
     ...values.variables.map(({ name }) => name),
     ...Object.keys(render.substitute?.variables ?? {}),
@@ -92,7 +93,8 @@ function invent(release: Release, reference: Reference, key: string, placeholder
   }
   placeholders.keys.add(`the values in ${title}`);
   placeholders.hasUntracedInputs = true;
-  // If the base reads these values too, its render has shown that the chart works without them.
+  // Flag the missing values only if the change starts to read them. If they were read before the change too, the render
+  // without the change has shown that the chart works without them.
   placeholders.lacksInputs ||= !placeholders.isReviewed(title);
   return "{}";
 }

@@ -8,16 +8,18 @@ import type { Placeholders } from "./placeholders.ts";
 /**
  * How a render treats generated values, which are the results of functions such as `randAlphaNum`.
  * - `Fixed`: they are the same before and after the merge, and on every cluster.
- * - `Fresh`: they are new, as in a rollout.
- * - `Renewed`: like `Fresh`, but the pipeline preserves the values in the caller's `generatedSource`.
+ * - `Fresh`: all of them are newly generated.
+ * - `Renewed`: as in an upgrade, only some are new. The caller passes earlier manifests in `generatedSource`, and the
+ * values that an upgrade keeps are copied from those.
  */
 export type GeneratedValues = "Fixed" | "Fresh" | "Renewed";
 
 /**
- * Wraps the engines so that Helm's `lookup` returns placeholders instead of live data.
+ * Wraps the engines so that Helm's `lookup` returns placeholders instead of live data. A lookup that the change adds
+ * normally finds nothing.
  * @param generated what functions such as `randAlphaNum` return
  * @param onGenerated called if a manifest has newly generated values
- * @param isKept selects the objects that a lookup finds even if the base does not look them up
+ * @param isKept selects the objects that even an added lookup finds, if it asks for them by name
  */
 export function withPlaceholders(
   engines: Engines,

@@ -18,8 +18,8 @@ export class Placeholders {
   /** The states of the SOPS files that the change adds or edits. */
   readonly encryptedFiles = new Set<"Verified" | "Unverified">();
   /**
-   * The ConfigMaps whose data is private, because their manifest is missing from Git before or after the merge. A
-   * change therefore cannot reveal a ConfigMap's data by adding its manifest.
+   * The ConfigMaps whose data a plan hides, because Git has no manifest for them before or after the merge. Lacking it
+   * on one side is enough, so that a change cannot reveal a ConfigMap's live data by adding a manifest for it.
    */
   readonly privateConfigMaps = new Set<string>();
   /** The objects that lookups have returned, with placeholders. */
@@ -30,11 +30,17 @@ export class Placeholders {
   hidesTemplates = false;
   /** Whether the change reads data that gets no placeholders, and is empty instead. */
   lacksInputs = false;
-  /** Whether a plan without a cluster has omitted values, or has made up a value that this class does not track. */
+  /**
+   * Whether a plan without cluster access has omitted values, or has made up a value that is not one of this class's
+   * placeholders. The effect of such inputs cannot be found by searching the output for placeholders.
+   */
   hasUntracedInputs = false;
   /** Whether the base can be rendered only with its real values. */
   breaksBase = false;
-  /** Selects the values of `privateConfigMaps` and of an entry point that need no placeholder. */
+  /**
+   * Tests whether a value is safe to render without a placeholder. It applies to the data of `privateConfigMaps`, and
+   * to the values from the manifest that a user applies by hand to start Argo CD or Flux.
+   */
   isPublic: IsPublic = createPublicTest();
   #isBase = true;
   readonly #readByBase = new Set<string>();

@@ -1,7 +1,8 @@
 /**
  * Decides which values from outside Git a plan may render without a placeholder. These values are the data of
- * ConfigMaps and the values of an entry point. The decision depends only on the base, so a change cannot use it to test
- * a guess.
+ * ConfigMaps, and the values from the manifest that a user applies by hand to start Argo CD or Flux (the entry point).
+ * The decision depends only on the state before the change. Otherwise an author could put a guess of a secret into the
+ * change, and see from the plan whether it is right.
  * @module
  */
 import { ENTRY_VALUES_SUFFIX, listValueReferences, type Release } from "../../../../shared/api/mod.ts";
@@ -29,10 +30,10 @@ export function readsPrivateSettings(release: Release): boolean {
 }
 
 /**
- * Returns a function that tests whether a value is public. A value is public if it is short, or if the base already
- * shows it in a file or in the name of an object.
- * @param job the render job of the base, with a placeholder for every value
- * @param objects the objects of the base, rendered with the real values
+ * Returns a function that tests whether a plan may show a value. It may if the value is short, or already appears
+ * before the change in a source file or in the name of an object.
+ * @param job the render job from before the change, with a placeholder for every value
+ * @param objects the objects from before the change, rendered with the real values
  */
 export function createPublicTest(job?: RenderJob, objects: readonly Unstructured[] = []): IsPublic {
   const names = toWords(objects.map(({ metadata }) => `${metadata.namespace ?? ""} ${metadata.name}`).join(" "));

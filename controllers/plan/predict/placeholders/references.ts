@@ -38,8 +38,10 @@ export function readRealData(side: ReleaseSide): ReplaceData {
 }
 
 /**
- * Returns a function that replaces the data of Secrets when a render reads them. It does the same for a ConfigMap that
- * is not in Git, or that the base does not read and the change does not provide.
+ * Returns a function that replaces the data of Secrets with placeholders when a render reads them. It also replaces the
+ * data of a ConfigMap, unless the change supplies that data, in two cases:
+ * - The ConfigMap is in `placeholders.privateConfigMaps`.
+ * - The ConfigMap is on the target cluster, and was not read before the change.
  */
 export function readWithPlaceholders(side: ReleaseSide, placeholders: Placeholders): ReplaceData {
   const { release } = side;

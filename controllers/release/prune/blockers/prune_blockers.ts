@@ -162,8 +162,8 @@ async function removeBlockers(
     desired: items,
   };
   const changes = await decidePrune(ctx, stale);
-  // Some objects of a removed child may have to wait for a later wave. Postpone the child's deletion, so that it hands
-  // over its other objects meanwhile.
+  // A removed Release may have to keep some objects until a later wave of this rollout applies their new owner. Mark
+  // its deletion as postponed, which makes it pass its other objects to their new owners in the meantime.
   const giving = [...new Set([...blocked.values()].flat())].flatMap((entry) => {
     const change = changes.get(entry);
     const child = change?.action === "Wait" && change.givingChild;
@@ -177,8 +177,8 @@ async function removeBlockers(
     const outcome = (await previewRemoval(ctx, [entry], options)).get(entry);
     if (outcome?.kind === "deletable") await postponeDeletion(ctx.target.client, child);
   }
-  // Use `deleteSets` for a blocking ReleaseSet, such as one that uses up a quota, so that its Releases are pruned with
-  // it.
+  // A removed ReleaseSet can block a new object, for example by using up a quota. Delete it with `deleteSets`, so that
+  // its Releases are pruned too.
   const sets = [...blocked.values()].flat().some(isReleaseSet) && await deleteSets(ctx, changes, options);
   if (sets) return { notes: sets.pending };
   for (const [item, blockers] of blocked) {

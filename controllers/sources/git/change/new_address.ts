@@ -3,8 +3,8 @@ import { printable, type SourceFailure } from "../../common/mod.ts";
 import { toApiHost } from "../../registry/mod.ts";
 
 /**
- * Returns the failure for an address that a plan does not contact because no source uses it yet. If the limit on
- * allowed hosts forbids the address anyway, returns that failure instead.
+ * Returns the failure for a URL that a planned change introduces. A plan does not contact such a URL, because no source
+ * uses it yet. If the configured list of allowed hosts forbids the URL anyway, the failure says that instead.
  */
 export function newAddressFailure(url: string): SourceFailure {
   try {

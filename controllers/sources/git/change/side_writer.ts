@@ -8,8 +8,9 @@ import { newAddressFailure } from "./new_address.ts";
 type NamedCommit = Pick<ResolvedRef, "name" | "commit">;
 
 /**
- * Stores the base commit and the merged commit of a planned change as artifacts. Where possible, it reads only the
- * files that differ from an artifact that is already stored.
+ * Stores the files of a plan's two commits as artifacts: the *base commit*, which the change would be merged into, and
+ * the *merged commit*, which is the result. Where possible, it reads only the files that differ from an artifact that
+ * is already stored.
  */
 export class SideWriter {
   /** The URLs of the base commit's submodules. Unset unless the base commit has been read in full. */
@@ -39,7 +40,7 @@ export class SideWriter {
 
   /**
    * Stores the files of the merged commit, and returns the artifact.
-   * @throws SourceFailure, for example if a submodule has a URL that the base commit does not use
+   * @throws SourceFailure, for example if the change adds a submodule URL that the base commit does not have
    */
   async storeMerged(merged: NamedCommit, base: FetchedArtifact): Promise<FetchedArtifact> {
     const revision = formatRevision(merged);

@@ -1,4 +1,8 @@
-/** Defines a finding: one problem or hold of one object. list_problems.ts groups findings by their cause. @module */
+/**
+ * Defines a finding: one problem or one hold of one object. A hold is anything that keeps a Release from running the
+ * newest revision of its source, such as a pause or a pin. list_problems.ts groups findings by their cause.
+ * @module
+ */
 import type { OverallState } from "../overview.ts";
 
 export interface Finding {
@@ -10,15 +14,15 @@ export interface Finding {
   /** The commit that introduced the failure. */
   origin?: string | undefined;
   note?: string | undefined;
-  /** The type of the condition that reports it. */
+  /** The type of the condition that the finding comes from, such as `Healthy`. */
   type?: string | undefined;
   /** The command to run next, without a namespace flag. */
   next: string;
   /** The namespace in which to run `next`. The default is the object's namespace. */
   nextNamespace?: string | undefined;
-  /** Whether the finding reports a hold, such as the pin of a ready Release. `reason` is then the name of the hold. */
+  /** Whether the finding is a hold, such as a pin, instead of an error. `reason` is then one of `HOLDS`. */
   isHold?: boolean | undefined;
-  /** Whether another finding of the same object has the same cause. */
+  /** Whether this finding only repeats or follows from another finding, so that lists hide it by default. */
   isEffect?: boolean | undefined;
   /** Findings with the same object kind, state, reason and signature are grouped as one problem. */
   signature: string;
@@ -26,8 +30,9 @@ export interface Finding {
   causedBy?: string | undefined;
   explains?: string[] | undefined;
   /**
-   * In a finding about the health of a parent, the number of children that make it fail or wait. It is `Inventory` if
-   * the parent also has objects on a cluster, because the children must then be counted in its ReleaseInventory.
+   * Set in a health finding of a Release that applies other Releases or ReleaseSets: how many of these children make it
+   * fail or wait. It is `Inventory` if the Release also applies objects to a cluster. Its status then counts both kinds
+   * together, so the children must be counted in its ReleaseInventory.
    */
   children?: number | "Inventory" | undefined;
 }

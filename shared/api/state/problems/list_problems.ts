@@ -24,7 +24,10 @@ export interface ProblemInput {
   releases: readonly ReleaseRow[];
   /** The ReleaseSets, Clusters, sources and Notifications. */
   objects: readonly Reporter[];
-  /** Returns the ReleaseSet that the label of a Release names, or `Missing` if it is known not to exist. */
+  /**
+   * Returns the ReleaseSet that the Release's `release-set` label names. Returns `Missing` if that set is known not to
+   * exist, and undefined if there is no such label or the set is unknown.
+   */
   findSet(release: ReleaseRow): ReleaseSet | "Missing" | undefined;
   /** The inventories of the Releases for which {@link needsInventory} is true, by NAMESPACE/NAME. */
   inventories: ReadonlyMap<string, ReleaseInventory | undefined>;
@@ -54,9 +57,12 @@ export interface Problem extends Omit<Finding, "signature" | "causedBy" | "expla
 }
 
 export interface ProblemList {
-  /** Sorted with the most urgent first and the holds last. A problem with `isEffect` only repeats another one. */
+  /**
+   * Sorted with the most urgent first, and with holds such as pauses and pins last. A problem with `isEffect` only
+   * repeats another one.
+   */
   problems: Problem[];
-  /** The parents, as NAMESPACE/NAME, that fail or wait only because their children do. */
+  /** The Releases, as NAMESPACE/NAME, that fail or wait only because Releases or ReleaseSets that they apply do. */
   repeatingParents: Set<string>;
 }
 
@@ -126,9 +132,10 @@ function describeOrphan({ metadata }: ReleaseRow): Finding {
 }
 
 /**
- * Links the findings of a set and of its Releases, so that each problem is listed once. If a step has failed, the set's
- * headline names one failure, and the Releases with that failure are marked as effects of the set's finding. During a
- * rollout, the set's finding is marked as the effect instead, because those of its Releases have more detail.
+ * Links the findings of a ReleaseSet and of its Releases, so that each problem is listed once.
+ * - If a step has failed, the set's summary names one failure. The set's finding is listed, and the Releases with that
+ *   same failure appear as affected by it.
+ * - During a rollout, the set's finding is hidden instead, because the findings of its Releases have more detail.
  */
 function relateMembers(set: ReleaseSet, rollout: Entry, members: readonly Entry[] | undefined): void {
   if (!members || rollout.type !== "RolloutSucceeded") return;
@@ -149,8 +156,9 @@ function relateMembers(set: ReleaseSet, rollout: Entry, members: readonly Entry[
 }
 
 /**
- * Drops the findings of a ReleaseSet's copy of a GitRepository if the original GitRepository is failing. Their
- * `explains` entries move to the original's finding, which becomes the cause of their effects.
+ * Reports a failing GitRepository once. ReleaseSets create copies of a GitRepository to pin commits, and these fail
+ * along with the original. If the original is failing, this drops the findings of its copies and moves their `explains`
+ * entries to the original. A Release that fails because of a copy is then listed under the original.
  */
 function mergeCopies(entries: Entry[]): Entry[] {
   const failing = new Map(
@@ -165,8 +173,9 @@ function mergeCopies(entries: Entry[]): Entry[] {
 }
 
 /**
- * Marks a parent's health finding as an effect if all children that cause it are listed too. Returns the parents that
- * have no other cause for their overall state.
+ * Avoids listing a problem twice, for a child and for its parent (the Release that applies the child). Sets `isEffect`
+ * on a parent's health finding if all children that cause it are listed themselves. Returns the parents whose overall
+ * state comes from such a finding.
  */
 function markRepeatingParents(all: readonly Entry[], inventories: ProblemInput["inventories"]): Set<string> {
   const repeating = new Set<string>();
@@ -187,13 +196,16 @@ function markRepeatingParents(all: readonly Entry[], inventories: ProblemInput["
     }
     parent.isEffect = true;
     if (isFailing) parent.message = `It manages ${formatCount(count, "failing object")} of this list`;
-    // Only the finding for the parent's overall state has `explains`.
+    // Add the parent only if this finding determines its overall state. No other finding of a Release has `explains`.
     if (parent.explains) repeating.add(key);
   }
   return repeating;
 }
 
-/** Follows the chain of `cause` links, and returns its last entry if that is listed as a problem of its own. */
+/**
+ * Follows the `cause` links from `entry` to their end, and returns that entry. Returns undefined if `entry` has no
+ * cause, if the links form a cycle, or if the last entry is itself hidden by `isEffect`.
+ */
 function findRootCause(entry: Entry): Entry | undefined {
   const chain = new Set([entry]);
   let last = entry;
@@ -212,8 +224,8 @@ function groupEntries(all: readonly Entry[], isOld: boolean): Problem[] {
     const root = findRootCause(one);
     if (!root) continue;
     one.isEffect = true;
-    // Suggest the set's command instead of printing the source's YAML, which adds nothing. The set's report leads to a
-    // rollback, which works without the source.
+    // If a ReleaseSet waits for a failing source, suggest the set's next command instead of `convoy get` for the
+    // source, which would only repeat the error. The set's command leads to a rollback, which works without the source.
     if (one.reason === "WaitingForSource" && root.next.startsWith("convoy get ")) {
       Object.assign(root, { next: one.next, nextNamespace: one.object.namespace });
     }

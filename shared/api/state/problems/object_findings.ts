@@ -72,14 +72,15 @@ function inspectReleaseSet(set: ReleaseSet, now: number): Draft[] {
       summary: finding.state === "Stale" ? undefined : formatShortHeadline(set),
       next: suggested?.command ?? `convoy status releaseset/${name}`,
       nextNamespace: suggested?.namespace,
-      // An observing set is not a problem itself: its Releases report whether they match their clusters.
+      // Hide the finding of a set with `observeOnly`. Its Releases report themselves whether their clusters match Git.
       isEffect: finding.reason === "ObserveOnly",
       causedBy: findCauseOfWait(set, finding),
       // Do not group these findings across sets, because the user decides about each set's revision separately.
       ...["WaitingForApproval", "Pinned"].includes(finding.reason) && { signature: name },
     };
   });
-  // No Release reports an invalid template or item, because the set cannot write the Release in that case.
+  // Report an invalid template or entry of `spec.items` on the set. No Release can report it, because the error keeps
+  // the set from writing the Release.
   const unbuilt = (set.status?.problems ?? []).filter(({ reason }) =>
     ["InvalidTemplate", "InvalidItem"].includes(reason)
   )
@@ -147,7 +148,8 @@ function inspectSource(source: HelmRegistry): Draft[] {
   });
   const ready = requireTrue(source, "Ready").map((one) => explain(one));
   const [first] = ready;
-  // A ReleaseSet manages its own copies of a GitRepository, so report only their failures, and no pauses or waits.
+  // For a copy of a GitRepository that a ReleaseSet has created to pin a commit, report only failures. The set manages
+  // the copy, so a pause or a wait needs no action from the user.
   if (annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return ready.filter(({ state }) => state === "Failing");
   if (first?.reason === "RefNotFound") {
     return [{

@@ -1,7 +1,7 @@
 /** Identifies and describes the faults of Clusters and sources, each of which can affect many applications. @module */
 import { parseConnectionError, parseSourceFailure } from "../stored_text.ts";
 
-/** With these reasons, one chart or artifact fails while the others of its registry work. */
+/** Matches the failure reasons that concern a single chart or artifact, instead of its whole registry. */
 const OF_ONE_ARTIFACT = /NotFound$|^(Invalid|Sign|Digest|TooLarge|Unsupported)/;
 
 /** Maps transport errors to plain descriptions. The first match wins. */

@@ -32,7 +32,10 @@ import {
 import type { Finding } from "./finding.ts";
 import { describeClusterOutage, findSourceFailure } from "./outages.ts";
 
-/** Maps a condition's reason to the hold that it already reports, so that the hold is not listed twice. */
+/**
+ * Maps a condition's reason to the entry of `HOLDS` with the same meaning, so that a pause, for example, is listed only
+ * once.
+ */
 const HOLD_REASONS: Partial<Record<string, Flag>> = {
   Suspended: "Paused",
   Stopped: "Stopped",
@@ -49,8 +52,10 @@ interface Cause {
 }
 
 /**
- * Returns the findings of a Release: first the cause of its overall state, then unrelated problems, and then the holds
- * that none of those reports.
+ * Returns the findings of a Release, in this order:
+ * 1. The cause of its overall state.
+ * 2. Its other, independent problems.
+ * 3. Its holds, such as a pause or a pin, except for one that the first finding already reports.
  */
 export function inspectRelease(state: ReleaseState, overview: Overview = summarizeRelease(state)): Finding[] {
   const { release } = state;
@@ -62,7 +67,8 @@ export function inspectRelease(state: ReleaseState, overview: Overview = summari
       (hold === "Behind" && message === cause.message))
   );
   const behind = holds.find(({ hold }) => hold === "Behind");
-  // If a wait, a pause or a pin explains why a revision is pending, the `Behind` hold is only an effect of it.
+  // `Behind` means that a newer revision waits to be deployed. Hide that finding if another one already says why, such
+  // as a wait for a dependency, a pause or a pin.
   const isHeld = !isRolledBack(release) && (cause?.type === "Applied" || state.holds.includes("Pinned"));
   const problems = listCauses(state, overview).map((one) => describeCause(state, one));
   const [main] = problems;
@@ -98,8 +104,8 @@ export function inspectRelease(state: ReleaseState, overview: Overview = summari
 }
 
 /**
- * Returns the findings as JSON for a cell of a Table response. It omits the suggested commands, and the findings that
- * lists hide by default.
+ * Returns the findings as JSON for a cell of a Table response, without their suggested commands. It omits the findings
+ * with `isEffect`, and the one that merely says that the Release only observes.
  */
 export function formatFindings(state: ReleaseState): string | null {
   const findings = inspectRelease(state).filter(({ isEffect, isHold, reason }) =>
@@ -127,8 +133,8 @@ function listCauses(state: ReleaseState, { overall, cause }: Overview): Cause[] 
     getFailureStage(cause.reason) === "Rollout" || isRollbackReason(cause.reason);
   const isRunning = state.mode === "Observe" || (state.mode === "Manage" && !state.holds.includes("Stopped"));
   if (!isAboutObjects && isRunning) {
-    // A change that cannot be rendered may follow one that failed to apply. Do not report that earlier failure, or the
-    // objects that it left missing.
+    // If the newest change cannot be rendered, report only that error, and not an earlier failed rollout or the objects
+    // that this rollout left missing. The newest change replaces the one that failed.
     const isReplaced = cause.reason === "RenderFailed" || cause.reason === "EmptyRender";
     const isUnhealthy = healthy?.status === "False" && overall !== "Uncompared" &&
       !(isReplaced && state.release.status?.healthSummary?.degraded === 0);
@@ -165,8 +171,8 @@ function describeCause(releaseState: ReleaseState, { state, condition }: Cause):
     return { ...finding, summary: formatStaleness(staleness).join(". "), next: "convoy check" };
   }
   if (reason === "Outdated") return { ...finding, summary: "The spec has changed since the last result" };
-  // The message of a parent, or of a Release that waits for others, can quote another Release's connection error. That
-  // error is not about this Release's Cluster.
+  // Blame a connection error in the message on this Release's Cluster only if the error is its own. A Release that
+  // applies other Releases, or waits for them, can quote their errors, which may be about another Cluster.
   const isOwn = !spec.hub && !reasonHas(reason, "waitsForReleases");
   if (reason === "ClusterUnreachable" || (isOwn && parseConnectionError(message))) {
     return { ...finding, summary: describeClusterOutage(spec.cluster.name, message), causedBy: `Cluster ${cluster}` };

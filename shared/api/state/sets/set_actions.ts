@@ -146,18 +146,19 @@ export function listShownSources(revision: SetRevisionStatus | undefined): NonNu
 }
 
 /**
- * The context in which a revision is shown. It decides which commit is shown for the revision (see
+ * Where a revision is displayed. A revision can belong to several commits, and this selects one of them (see
  * {@link listNamingSources}).
- * - A number: that step, which has the revision or returns to it.
- * - `Deployed`: any step that has the revision or returns to it.
- * - A history entry: that rollout of the revision.
+ * - A number: as what that step runs or is rolled back to.
+ * - `Deployed`: as what an unspecified step runs or is rolled back to.
+ * - A history entry: as the subject of that rollout.
+ * - Undefined: on its own, in which case its newest commit is shown.
  */
 export type RevisionPlace = number | "Deployed" | SetHistoryEntry | undefined;
 
 /**
- * Returns the source commits to show for a revision. A revert can repeat an earlier revision, so one revision can have
- * two commits. A deployed revision shows the original commit, from which it is rendered. A revision that waits, is
- * being promoted or has failed shows the commit that triggered it, such as the revert.
+ * Returns the source commits to show for a revision of a ReleaseSet. One revision can have two commits: if commit C
+ * reverts B, it restores the content of A, and the set reuses A's revision. Where the revision is deployed, this
+ * returns A, from which it was rendered. Where it waits, is being promoted or has failed, this returns C.
  */
 export function listNamingSources(
   set: Pick<ReleaseSet, "status">,
@@ -194,8 +195,8 @@ export function summarizeRevision(
 }
 
 /**
- * Returns `STEP/REVISION` as one end of a commit range. It stands for the commit with which the step got the revision,
- * if the step ever got it.
+ * Returns `STEP/REVISION`, for use as the start or the end of a request for a commit range. If the step has ever
+ * received the revision, the server resolves this to the commit that brought the revision to the step.
  */
 export function formatRangeEnd(step: number, id: string): string {
   return `${step}/${id}`;

@@ -134,7 +134,8 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
       return [run("status", "", "show the queries and their results"), ...waive];
     case "Failed":
     case "ClustersLost":
-      // Neither a rollback nor a skip helps a revision that cannot be rendered.
+      // If the revision could not be rendered for this step, suggest neither a rollback nor a skip, since neither fixes
+      // it.
       if (findStoppedChange(set, step)?.step === step) return [tree];
       return status.trigger === "Pin"
         ? [tree, ...rollBack, run("unpin", flag, "let a newer revision replace the one that has failed")]

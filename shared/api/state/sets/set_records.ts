@@ -5,8 +5,8 @@ import { SET_ROLLOUT } from "../../metadata_keys.ts";
 import { parseStepRevision, type StepPin } from "./promotion.ts";
 
 /**
- * The maximum number of entries in a cluster's list of passed revisions. Revisions with the same content share an
- * entry.
+ * How many revisions that have passed on a cluster are remembered as rollback targets. Revisions that deploy the same
+ * content to that cluster count as one.
  */
 export const MAX_PASSES = 5;
 

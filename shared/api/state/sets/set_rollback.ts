@@ -30,20 +30,21 @@ interface Position {
 interface Return {
   record: SetRecord;
   pass: PassedContent;
-  /** Whether the clusters already run the revision of `pass`. */
+  /** Whether the clusters already run the rollback's target (`pass.revision`), and therefore do not change. */
   stays: boolean;
 }
 
 /**
- * Plans to undo the last change that reached the clusters. Each cluster that got the change returns to the previous
- * content that passed on that cluster, so a second rollback goes further back. If no rollback is possible, returns a
- * string that explains why.
+ * Plans to undo the last change that reached the clusters. Each cluster that got the change returns to the last
+ * different version that succeeded on that cluster, so a second rollback goes one version further back. If no rollback
+ * is possible, returns a string that explains why.
  *
- * @param step by default all steps
+ * @param step the step to roll back. By default, all steps
  * @param now in ms since the epoch
- * @param revision the earlier revision to return to instead. Clients also send the default target here. In that case, a
- * step that never had the revision returns to an older one
- * @param isExact whether a user has named the revision. A step that never had it is then refused
+ * @param revision the revision to return to. If it equals the default target, which clients send after a preview, the
+ * result is the default plan. In that plan, a step that never ran the revision returns to an older one
+ * @param isExact whether the user has chosen `revision` explicitly. The rollback is then refused if it would return a
+ * step to a revision that has never succeeded there
  */
 export function planRollback(
   set: SetState,
@@ -103,8 +104,8 @@ function planPreviousReturn(set: SetState, steps: number[], positions: readonly 
 }
 
 /**
- * Plans a rollback to a named revision. Steps that have moved past the revision return to it, and the other steps are
- * pinned to what they have now. Returns a string that explains why if that is not possible.
+ * Plans a rollback to the given revision. Steps that run a later revision return to it, and the other steps are pinned
+ * to what they run now. If no rollback is possible, returns a string that explains why.
  */
 function planNamedReturn(
   set: SetState,
@@ -126,7 +127,8 @@ function planNamedReturn(
     const pin = listActivePins(set, now).find((pin) => pin.step === step);
     const current = pin?.revision ?? listSteps(set)[step - 1]?.revision;
     const pass = findLatestPass(members.map(({ passed }) => passed.find((one) => one.revision === revision)));
-    // A revert can make an earlier revision the newest, so a recorded pass also proves that the step has moved past it.
+    // The step is past `revision` if it runs a newer one, or if `revision` passed there earlier. The second test is
+    // needed because a Git revert that restores `revision` makes it the set's newest revision again.
     const isPast = current !== revision && (pass !== undefined || isNewerRevision(set, current, revision));
     if (members.length === 0) rollback.pins.push({ step, revision });
     else if (!isPast) {
@@ -143,8 +145,9 @@ function planNamedReturn(
 }
 
 /**
- * Whether the set's history shows that the revision passed or was deployed in the step. `status.records` is not enough,
- * because it keeps only the most recent revisions that passed, and drops those that were rolled back.
+ * Whether the set's history has an entry with the result Passed or Deployed for this revision and step.
+ * `status.records` is not enough, because it keeps only the last few successful revisions, and drops those that were
+ * rolled back.
  */
 function hasSucceededInStep({ status }: SetState, step: number, revision: string): boolean {
   return (status?.history ?? []).some((entry) =>
@@ -156,7 +159,10 @@ function isRetained(set: SetState, pass: PassedContent | undefined): boolean {
   return Boolean(getRevision(set, pass?.revision)?.renderRef);
 }
 
-/** Returns the rollback target of each group of clusters: the last revision that had passed there as of `sequence`. */
+/**
+ * Returns the rollback target of each group of clusters: the latest content that first passed there with a revision
+ * whose sequence number is at most `sequence`. Omits a group if its target is no longer stored.
+ */
 function listReturns(set: SetState, members: readonly Position[], sequence: number): Return[] {
   return members.flatMap(({ record, passed, previous }) => {
     const pass = passed.find(({ first }) => first <= sequence);
@@ -183,7 +189,7 @@ export function formatRollbackOrigin(set: SetState, step: number | undefined, no
     .map((status) => (pins.find((pin) => pin.step === status.step) ?? status).revision).join() || undefined;
 }
 
-/** Says which revision each of these steps has, and whether a user's pin or a rollback selected it. */
+/** Says which revision each of these steps runs or is pinned to, and who has pinned it or rolled it back, if anyone. */
 export function describeRunning(set: SetState, steps: readonly number[], now: number): string {
   const pins = listActivePins(set, now);
   const shown = listSteps(set).filter(({ step, ownClusters }) => steps.includes(step) && ownClusters !== 0);

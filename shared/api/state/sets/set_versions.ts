@@ -1,19 +1,23 @@
-/** Lists the versions of a ReleaseSet, and the steps that have them. @module */
+/**
+ * Lists the versions of a ReleaseSet, and the steps that run them. A version is a revision together with one commit. A
+ * Git revert can restore an earlier revision, which is then listed as two versions.
+ * @module
+ */
 import type { SetRevisionStatus, StepStatus } from "../../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../../kinds/types.ts";
 import { listShownSteps, summarizeRevision } from "./set_actions.ts";
 
 export interface SetVersion {
   revision: SetRevisionStatus;
-  /** Set for the original commit of a revision that a revert has repeated. The revert is listed as another version. */
+  /** Set if a Git revert has restored this revision, and this entry shows the original commit instead of the revert. */
   place?: "Deployed";
   time: string;
-  /** The steps that have it, or are being updated to it. */
+  /** The steps that run this version, or are being updated to it. */
   steps: StepStatus[];
 }
 
 /**
- * Returns the set's versions, newest first. The oldest one listed is the first that reached a cluster, or still can.
+ * Returns the set's versions, newest first. Omits the oldest ones if they never reached a cluster and no longer can.
  */
 export function listSetVersions(set: ReleaseSet): SetVersion[] {
   const { revisions = [], history = [] } = set.status ?? {};
@@ -22,12 +26,14 @@ export function listSetVersions(set: ReleaseSet): SetVersion[] {
     const { createdAt: time, original } = revision;
     const steps = shown.filter((status) => status.revision === revision.revision);
     const name = (place?: "Deployed"): string => summarizeRevision(set, revision.revision, place).version;
-    // Undoing an edit of the spec also repeats a revision, but with the same commit, so that case is listed once.
+    // List a restored revision twice only if its two commits differ. They are the same if a user restored it by undoing
+    // an edit of the set's spec, instead of by a Git revert.
     return original && name("Deployed") !== name()
       ? [{ revision, time, steps: [] }, { revision, place: "Deployed", time: original.createdAt, steps }]
       : [{ revision, time, steps }];
   }).sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
-  // A set that is created before its files exist first fails at an unrelated commit. Omit such early versions.
+  // Omit the failed versions from before the first real deployment. If a set is created before its files are pushed, it
+  // first fails at whichever commit is the newest, and that commit has nothing to do with the application.
   const hasExisted = ({ revision: { revision: id, passedSteps }, steps }: SetVersion): boolean =>
     passedSteps > 0 || steps.length > 0 ||
     shown.some(({ nextRevision, failedRevision }) => id === nextRevision || id === failedRevision) ||

@@ -1,4 +1,8 @@
-/** Finds the change that a rollback of a step cannot undo, because it has never reached the step's clusters. @module */
+/**
+ * Finds a revision of a ReleaseSet that got stuck on its way to a step, for example by failing in an earlier step.
+ * Rolling back the step cannot undo such a revision, because the step's clusters never received it.
+ * @module
+ */
 import type { SetHistoryEntry, SetRevisionStatus } from "../../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../../kinds/types.ts";
 import { UNRENDERED } from "../rollback.ts";
@@ -23,14 +27,16 @@ export interface StoppedChange {
   cause: "Unrendered" | "Failed" | "Withdrawn" | NonNullable<SetHistoryEntry["stall"]>;
   revision: string;
   /**
-   * The step at which the change stopped. It precedes the step that was asked about, unless `cause` is `Unrendered`.
+   * The step in which the revision got stuck. It precedes the step that was passed to {@link findStoppedChange}, except
+   * that with the cause `Unrendered` it can be that same step.
    */
   step: number;
 }
 
 /**
- * Returns the change that stopped before it reached the clusters of `step`, if there is one. A revision that only waits
- * does not count. Neither does a failure in a step, once a later revision has passed that step.
+ * Returns the revision that got stuck before it reached the clusters of `step`, if there is one. A revision that merely
+ * waits, for example for an approval, is not stuck. A revision that failed in a step is ignored once a later revision
+ * has passed that step.
  */
 export function findStoppedChange(set: ReleaseSet, step: number): StoppedChange | undefined {
   let passedSteps = 0;
@@ -46,7 +52,10 @@ export function findStoppedChange(set: ReleaseSet, step: number): StoppedChange 
   return undefined;
 }
 
-/** Whether the entry is that of a promoted revision that could not be built, fetched or rendered. */
+/**
+ * Whether the history entry records a promotion that failed before anything was applied: the set could not build a
+ * Release's spec, or the Release could not fetch or render its source.
+ */
 export function isUnrenderedEntry({ trigger, result, message = "" }: SetHistoryEntry): boolean {
   return trigger === "Promotion" && result === "Failed" && UNBUILT.includes(parseStepFailureReason(message) ?? "");
 }
@@ -58,8 +67,9 @@ function findCause(set: ReleaseSet, revision: SetRevisionStatus): StoppedChange[
 }
 
 /**
- * Returns the step's last history entry for the revision. Entries from before `createdAt` are ignored: a revert repeats
- * a revision, so they belong to another commit.
+ * Returns the step's last history entry for the revision, and ignores entries from before `createdAt`. If a Git revert
+ * restores an earlier revision, that revision gets a new `createdAt`, and its older entries are about the original
+ * commit.
  */
 function findLastEntry(
   set: ReleaseSet,

@@ -1,9 +1,9 @@
 /**
  * Retries a write without the null fields that the server rejects.
  *
- * Charts often render nulls, such as an empty `tolerations:`. For custom resources, the server drops them from every
- * request except a server-side apply, which it rejects. It also rejects a null in a field that the schema lacks, although
- * dropping it loses nothing.
+ * Charts often render nulls, such as an empty `tolerations:`. In a custom resource, the server normally drops such
+ * nulls, but it rejects a server-side apply that has them. It also rejects a null in a field that the schema lacks,
+ * although dropping that null loses nothing.
  *
  * @module
  */
@@ -20,8 +20,8 @@ export async function sendWithoutNulls<T>(body: Unstructured, send: (body: Unstr
     return await send(body);
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
-    // A list index in the error refers to the server's merged list and not to the body, so remove the null from all
-    // items.
+    // Strip list indexes from the rejected paths, so that the null field is removed from every item of the list. An
+    // index refers to the list after the server has merged it with the live one, so it may not match the body.
     const paths = [...listRejectedNulls(error), ...listUnknownFields(error)].map((p) => p.replace(ITEM_SELECTOR, ""));
     const cleaned = paths.reduce<JsonValue>(removeNull, body as unknown as JsonObject) as unknown as Unstructured;
     if (cleaned === body) throw error;

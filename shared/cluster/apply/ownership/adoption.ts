@@ -68,7 +68,8 @@ function retainedFields(manager: string, desired: Unstructured, live: Unstructur
     retained.insert(["f:metadata", "f:finalizers"]);
     retained.insert(["f:status"]);
   }
-  // Helm sets this label when it creates the namespace of a release, and a NetworkPolicy may select by it.
+  // Leave a Namespace's `name` label with Helm's field manager, so that the apply does not remove it. Helm adds this
+  // label when it creates the namespace of a release, and a NetworkPolicy may select by it.
   if (live.kind === "Namespace" && HELM_MANAGERS.includes(manager) && desired.metadata.labels?.name === undefined) {
     retained.insert(["f:metadata", "f:labels", "f:name"]);
   }

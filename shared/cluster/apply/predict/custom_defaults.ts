@@ -20,8 +20,10 @@ const MAX_SCHEMAS = 20;
 const schemas = new WeakMap<KubeClient, LRUCache<string, SchemaNode>>();
 
 /**
- * Returns `merged` as the server would store it, or undefined if its kind has no readable CustomResourceDefinition.
- * @param options.dropsUnknown If false, unknown fields stay and differ from `live`, because the apply would fail.
+ * Returns `merged`, which is the live object with the manifest merged in, as the server would store it. Returns
+ * undefined if `merged` already equals `live`, or if its kind has no readable CustomResourceDefinition.
+ * @param options.dropsUnknown whether to remove the fields that the schema lacks. Pass false if the real apply would
+ * fail on them, so that they show up as a difference from `live`
  */
 export async function estimateCustomResult(
   client: KubeClient,
@@ -34,7 +36,8 @@ export async function estimateCustomResult(
   const id = `${resource.plural}.${resource.group}/${resource.version}`;
   const cached = cache.get(id);
   const estimate = cached && normalize(cached, merged, dropsUnknown);
-  // The cached schema may be outdated. Trust it only if it drops no field and the result matches the live object.
+  // Use the result from the cached schema only if it shows no difference and no dropped field. Otherwise read the CRD
+  // again, because an outdated schema could be the cause.
   if (estimate?.dropped.length === 0 && hasSameContent(estimate.result, live)) return estimate;
   const source = await readCrdSchema(client, resource, signal);
   const schema = source && compileSchema(source as OpenApiSchema);

@@ -3,9 +3,11 @@ import { isObject, type JsonValue } from "../../../base/json/mod.ts";
 import { getField } from "../../../base/json_fields/mod.ts";
 
 /**
- * Returns `merged`, but with the live value of each string that differs only by lacking its final line break. Helm 4
- * drops the line break at the end of a template if it runs with a post-renderer, as it does in Flux. Convoy renders the
- * same way if it can read Helm's release record, but that record is a Secret, which it may not be allowed to read.
+ * Returns `merged`, the predicted result of an apply, but keeps each string of `live` that differs from it only by
+ * lacking the final line break.
+ *
+ * Helm 4 drops the line break at the end of a template if it runs with a post-renderer, as it does in Flux. Convoy
+ * reproduces that if it can read Helm's release Secret. Without that permission, it would report a false difference.
  */
 export function keepMissingNewlines<T>(merged: T, live: T): T {
   return keep(merged as JsonValue, live as JsonValue) as T;

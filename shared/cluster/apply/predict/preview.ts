@@ -24,8 +24,8 @@ import { createObject } from "../write/write.ts";
 
 export type ApplyPreview =
   /**
-   * `immutable` lists the fields that the target names as the cause of a recreation. `changesIgnored` is set if an
-   * ignore rule with `applyChanges` changes a field.
+   * `immutable` lists the immutable fields that force a recreation, as the cluster's error names them. `changesIgnored`
+   * is set if the apply would write an ignored field, which an ignore rule with `applyChanges` allows.
    */
   | ApplyOutcome & { immutable?: string[] | undefined; changesIgnored?: true }
   /** The target rejects reverting another manager's change, such as an expanded claim. `object` has the manifest's values. */
@@ -36,21 +36,22 @@ type PreviewOptions =
   & Pick<RequestOptions, "onWarning">
   & {
     /**
-     * Skips the dry run of a new object. Set it if the rollout first changes the kind's CRD, so that the target cannot
-     * validate the object yet.
+     * Skips the dry run of a new object. Set it if the same rollout changes the CRD of the object's kind, because the
+     * cluster would validate the object against the old schema.
      */
     skipsValidation?: boolean;
     /**
-     * If set, a new object is returned as the server would store it, and every rejection is thrown, even one that the
-     * rollout would resolve.
+     * If set, a new object is returned as the server would store it, and every rejection of it is thrown. By default,
+     * errors that the rollout itself may resolve, such as a missing namespace, are ignored.
      */
     isStrict?: boolean;
   };
 
 /**
- * Returns what an apply would do, using only reads and dry runs. The result can be `changed` even if no field differs.
- * For a Release that observes or has `status.overwrites`, it predicts the result of adopting the object.
- * @throws StatusError if the apply would fail, TransportError or TargetError if the target is unreachable
+ * Returns what an apply would do, using only reads and dry runs. An object that would be updated has the kind `changed`
+ * even if no field differs, so compare `object` with `live` to find out. If the Release only observes, or waits to take
+ * over another Release's objects (`status.overwrites`), this predicts the result of that takeover.
+ * @throws StatusError if the apply would fail, TransportError or TargetError if the cluster is unreachable
  */
 export async function previewApply(
   target: Target,

@@ -31,8 +31,9 @@ export function hasAlias(live: Unstructured, manifest: Unstructured): boolean {
 }
 
 /**
- * Returns the manifest with its configuration digest replaced by `digest`. It records the replacement in
- * {@link ALIAS_ANNOTATION}, so that later applies keep `digest`.
+ * Returns the manifest with its configuration digest replaced by `digest`. Passing the live digest avoids a restart,
+ * and passing a new one forces it. The replacement is recorded in {@link ALIAS_ANNOTATION}, so that later applies of
+ * the same manifest keep `digest`.
  */
 export function withAlias(manifest: Unstructured, digest: string): Unstructured {
   const { metadata } = manifest;

@@ -7,7 +7,10 @@ import { advance, covers, type Pattern, type Step } from "../../drift/mod.ts";
 import { type ClusterRules, resolveIgnoreRules } from "./policy.ts";
 import { CHANGED_ANNOTATION, preservedPaths } from "./preserved.ts";
 
-/** An object's manifest before and after a change, as `desiredObject` prepares it and without overrides. */
+/**
+ * An object's manifest before and after a change. Both have been normalized by `desiredObject`, but lack the patches
+ * that Convoy adds at apply time, such as scaling a suspended workload to zero.
+ */
 export interface ManifestChange {
   before: Unstructured;
   after: Unstructured;
@@ -16,24 +19,27 @@ export interface ManifestChange {
 }
 
 /**
- * Returns the change of the manifest that has not been applied to the live object yet.
- * @param record the value of the live object's {@link CHANGED_ANNOTATION}
+ * Returns the manifest's old and new version, or undefined if the live object has already received that change.
+ * @param record the live object's {@link CHANGED_ANNOTATION}, which identifies the last change that it received
  */
 export type FindChange = (record: string | undefined) => Promise<ManifestChange | undefined>;
 
 type Value = JsonValue | undefined;
 
-/** Paths relative to the value being merged. `applied` paths get the manifest's change, and `kept` paths do not. */
+/**
+ * The paths of ignored fields, relative to the value that is being merged. A field under `applied` gets the manifest's
+ * new value when that value changes. A field under `kept` always keeps its live value, even if `applied` matches too.
+ */
 interface Rules {
   applied: readonly Pattern[];
   kept: readonly Pattern[];
 }
 
 /**
- * Returns the live object with the manifest's changes to ignored fields, or undefined if there are none. It also sets
- * {@link CHANGED_ANNOTATION}, which marks the change as applied in the same write. A repeated apply therefore does not
- * overwrite a value that was set in the meantime.
- * @param predicted the result of a dry run. If given, it gets the changes instead of `live`, without the annotation
+ * Returns a copy of `live` in which each ignored field with `applyChanges` has the manifest's new value, if that value
+ * has changed. Returns undefined if there is no such field. The copy also has {@link CHANGED_ANNOTATION}, which marks
+ * the change as applied. A repeated apply therefore does not overwrite a value that was set on the cluster since.
+ * @param predicted the result of a dry run. If given, the copy is made from it instead, and gets no annotation
  */
 export async function withIgnoredChanges(
   live: Unstructured,
@@ -99,8 +105,8 @@ function mergeMap(before: Value, after: Value, live: Value, rules: Rules): Value
 }
 
 /**
- * Like {@link mergeChange}, for a list of named items. It adds or removes an item only if the whole item is ignored,
- * because the normal apply does that for the other items.
+ * Like {@link mergeChange}, for a list whose items have a `name`, such as `env`. It adds or removes an item only if the
+ * whole item is ignored. If only some of an item's fields are ignored, the normal apply adds or removes the item.
  */
 function mergeNamedItems(before: JsonValue[], after: JsonValue[], live: JsonValue[], rules: Rules): JsonValue[] {
   const find = (list: JsonValue[], item: JsonValue): Value => list.find((one) => getName(one) === getName(item));

@@ -1,12 +1,13 @@
 /**
- * Omits ignored paths from an apply, so that the live object keeps its values there. Convoy does not own these paths
- * (see {@link ../write/managed_fields.ts}), so omitting them does not remove them.
+ * Removes ignored fields, such as those in `spec.drift.ignore`, from the body of a server-side apply, so that the live
+ * object keeps its values for them. Omitting them does not delete them, because Convoy's field manager does not own
+ * them (see {@link ../write/managed_fields.ts}).
  *
- * There are three exceptions:
- * - Inside an atomic value, such as `tolerations`, the live value is sent.
- * - A list item that the live object lacks is sent as the manifest has it.
- * - If the manifest drops everything else in a map or list that Convoy owns, the server would remove it entirely. The live
- *   value is sent once, and its ownership is given up afterwards.
+ * An ignored field is still sent in three cases:
+ * - It is inside a value that the API server replaces as a whole, such as `tolerations`. Its live value is sent.
+ * - It is in a list item that the live object lacks. The item is sent as the manifest has it.
+ * - It is in a map or list that Convoy owns, and the manifest drops all other entries. Omitting it too would make the
+ *   server delete the whole map or list. So its live value is sent once, and Convoy gives up its ownership afterwards.
  *
  * @module
  */
@@ -45,8 +46,9 @@ interface ApplyBody {
 const WRITABLE_METADATA = ["labels", "annotations", "finalizers", "ownerReferences"];
 
 /**
- * Returns the body for an apply: the manifest without its ignored paths, and with the live value of each field that the
- * cluster cannot change back. `live` must include its managedFields.
+ * Returns the body for a server-side apply, which is the manifest without its ignored fields. A field that a rollback
+ * could not restore, such as the size of an enlarged volume, gets its live value (see kept_fields.ts). `live` must
+ * include its managedFields.
  */
 export function withoutIgnoredPaths(
   manifest: Unstructured,

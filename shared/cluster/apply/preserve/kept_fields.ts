@@ -1,6 +1,9 @@
 /**
- * Keeps the live value of a field that the cluster cannot change back, such as the size of an enlarged claim. An annotation
- * records the field with a digest of the manifest's value. Applies and drift checks keep the field until that value changes.
+ * Handles "kept fields", which stay at their live value because the API server rejects the manifest's older value. For
+ * example, a rollback cannot shrink a PersistentVolumeClaim that was enlarged.
+ *
+ * An annotation on the object lists each kept field, with a digest of the rejected value. As long as the manifest has
+ * that value, applies and drift checks use the live value instead.
  *
  * @module
  */
@@ -32,7 +35,7 @@ export function readPath(object: unknown, path: FieldPath): JsonValue | undefine
   );
 }
 
-/** Returns the manifest with the annotation that makes its apply keep these fields. */
+/** Returns the manifest with `KEPT_ANNOTATION`, which makes an apply leave `paths` at their live values. */
 export function markKeptFields(manifest: Unstructured, paths: readonly FieldPath[]): Unstructured {
   const entries = paths.map((path) => [formatPath(path.map((key) => ({ key }))), digest(readPath(manifest, path))]);
   const { metadata } = manifest;
@@ -40,12 +43,15 @@ export function markKeptFields(manifest: Unstructured, paths: readonly FieldPath
   return { ...manifest, metadata: { ...metadata, annotations } };
 }
 
-/** Returns the pointers of the fields that the live object keeps. */
+/** Returns the JSON pointers of the fields that are listed in the live object's `KEPT_ANNOTATION`. */
 export function listKeptFields(live: Unstructured): string[] {
   return readRecord(live).map(([pointer]) => pointer);
 }
 
-/** Returns the manifest with the live values of the kept fields, or the same object if there are none. */
+/**
+ * Returns a copy of the manifest in which each field that `KEPT_ANNOTATION` lists has its live value. Returns
+ * `manifest` itself if no field needs to be replaced.
+ */
 export function withKeptFields(manifest: Unstructured, live: Unstructured): Unstructured {
   const paths = [...readRecord(live), ...readRecord(manifest)].flatMap(([pointer, recorded]) => {
     const path = pointer.split("/").slice(1).map((key) => key.replaceAll("~1", "/").replaceAll("~0", "~"));

@@ -14,8 +14,9 @@ import { isScaled, MUTATED_REPLICAS_ANNOTATION } from "../overrides/overrides.ts
 import { ALIAS_ANNOTATION, DIGEST_ANNOTATION, hasAlias } from "./config_digest.ts";
 
 /**
- * An annotation on a live object. It names the old and the new Render of the last rollout that changed the object's
- * ignored fields.
+ * An annotation on a live object. A drift ignore rule with `applyChanges` lets a rollout write an ignored field once,
+ * when the manifest changes that field. The annotation records the last such write, so that a repeated apply skips it.
+ * Its value names the Renders (snapshots of manifests) before and after the change.
  */
 export const CHANGED_ANNOTATION = "convoy.kumodo.io/ignored-fields-changed";
 

@@ -1,6 +1,8 @@
 /**
- * Finds the fields that the cluster cannot change back when a rollout returns to an earlier version. Errors often name
- * only `spec`, or nothing, so dry runs identify the fields. That works for validation rules and webhooks too.
+ * Finds the fields that the API server refuses to change back in a rollback or a revert, such as the size of an
+ * enlarged volume. The apply can then leave those fields at their live values. The server's error often names only
+ * `spec`, or no field at all, so this module finds the fields by trying dry runs. That also works if the rejection
+ * comes from a validation rule or an admission webhook.
  *
  * @module
  */
@@ -16,16 +18,16 @@ import { selectReturning } from "./past.ts";
 import { checkPermission, createTrialCopy, immutableFields, isBuiltIn, type Recreation } from "./recreate.ts";
 
 /**
- * Matches the fields that must never keep their live value, because they define the Pods, software or permissions of a
- * version. The earlier version would not really run.
+ * Matches the fields that a rollback must never leave at their live value. They select the Pods, the software or the
+ * permissions, so a rollback that skipped them would succeed without running the earlier version.
  */
 const DEFINES_VERSION =
   /^(\w*[iI]mage\w*|(?!api)\w*[vV]ersion|tag|template|(pod|job)Template\w*|\w*[cC]ontainers|selector|serviceName|roleRef)$/;
-/** The top-level fields that must never keep their live value, such as the content of a ConfigMap or Secret. */
+/** The top-level fields that a rollback must never leave at their live value, such as the `data` of a ConfigMap. */
 const REQUIRED_SECTIONS: readonly string[] = ["metadata", "status", "data", "binaryData", "type"];
 /**
- * The fields of a CRD that are kept together. A version that objects were stored in cannot be removed, and reading
- * those objects needs its conversion.
+ * The fields of a CRD that a rejected rollback leaves at their live values, always both. The API server refuses to
+ * remove a version in which objects were stored, and it needs `spec.conversion` to read those objects.
  */
 const CRD_VERSIONS: readonly FieldPath[] = [["spec", "versions"], ["spec", "conversion"]];
 
@@ -35,9 +37,10 @@ export function isRefusal(error: unknown): error is StatusError {
 }
 
 /**
- * Handles a rejected rollback or revert. Returns the manifest with an annotation that keeps the live value of as few
- * fields as possible, so that the cluster accepts it. Returns undefined if the apply does not return to an earlier
- * version, if the manifest allows recreating the object, or if keeping fields does not help.
+ * Tries to rescue a rollback or revert that the API server has rejected. It finds as few fields as possible that must
+ * stay at their live values for the server to accept the rest, and returns the manifest with an annotation that lists
+ * them. Returns undefined if the apply does not restore earlier values, if the object may be recreated instead, or if
+ * no choice of fields makes the server accept the manifest.
  */
 export async function keepIrreversibleFields(
   apply: Recreation,
@@ -65,7 +68,8 @@ export async function keepIrreversibleFields(
       (error) => isRefusal(error) ? false : Promise.reject(error),
     );
   if (!await isAccepted(kept)) return undefined;
-  // If the cluster also rejects the manifest as a new object, the manifest is invalid, so do not keep any fields.
+  // If the server also rejects the manifest as a new object, the manifest itself is invalid. Give up in that case,
+  // because using live values would hide the error.
   if (!isOneWay && !await createTrialCopy(apply, live)) return undefined;
   for (const path of kept) {
     const others = kept.filter((other) => other !== path);
@@ -74,7 +78,10 @@ export async function keepIrreversibleFields(
   return mark(kept);
 }
 
-/** Returns the paths at which the values differ. A list counts as one value, unless both have the same named items. */
+/**
+ * Returns the paths at which `next` and `live` differ. Two lists are compared item by item only if their items have the
+ * same unique `name` values in the same order. Otherwise, the path of the whole list is returned.
+ */
 function listChanges(next: JsonValue | undefined, live: JsonValue | undefined, path: FieldPath = []): FieldPath[] {
   if (equalJson(next, live)) return [];
   const names = listNames(next);
@@ -94,7 +101,8 @@ function listNames(list: JsonValue | undefined): string[] | undefined {
 
 function mayKeep(path: FieldPath, next: Unstructured, live: Unstructured): boolean {
   if (REQUIRED_SECTIONS.includes(path[0]!) || (live.apiVersion === "v1" && live.kind === "Pod")) return false;
-  // Keep nothing if the earlier version has a claim template that the live object lacks: its Pods could not mount it.
+  // No field may stay at its live value if `next` has a volume claim template that the live StatefulSet lacks. The
+  // template could not be added, so the Pods of `next` could not mount that volume.
   const claims = listClaimTemplates(live);
   if (listClaimTemplates(next).keys().some((name) => !claims.has(name))) return false;
   return !path.some((key) => DEFINES_VERSION.test(key)) &&

@@ -10,7 +10,11 @@ const ROLLBACK: Past = { isRollback: true, listVersions: () => Promise.resolve([
 const enable = (manifest: Unstructured) => ({ ...manifest, metadata: { ...manifest.metadata, ...ENABLED } });
 const rollBack = (t: TestTarget, manifest: Unstructured) => t.apply(manifest, release(), { past: ROLLBACK });
 
-/** Rolls back, checks that the object is not recreated and stays stable, and returns it. */
+/**
+ * Checks that a normal apply of `manifest` fails, and then applies it as a rollback. Asserts that the object is not
+ * recreated, that exactly `fields` stay at their live values, and that further applies change nothing. Returns the live
+ * object.
+ */
 async function expectKept(t: TestTarget, manifest: Unstructured, fields: string[]): Promise<Unstructured> {
   const { uid } = (await t.live(manifest)).metadata;
   await assert.rejects(t.apply(manifest));

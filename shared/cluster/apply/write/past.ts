@@ -1,4 +1,4 @@
-/** Decides whether an apply returns fields to their values in an earlier version. @module */
+/** Decides whether an apply sets fields back to values from an earlier rollout, as a Git revert does. @module */
 import { equalJson } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { type FieldPath, readPath } from "../preserve/kept_fields.ts";
@@ -11,8 +11,8 @@ export interface Past {
 }
 
 /**
- * Returns those of `paths` that the apply returns to an earlier value. In a rollback, that is all of them. Otherwise, a
- * path counts if its desired value was once deployed successfully and was changed afterwards.
+ * Returns those of `paths` that the apply sets back to an earlier value. In a rollback, that is all of them. Otherwise,
+ * a path is included if a successful rollout once deployed the desired value, and a later rollout had a different one.
  */
 export async function selectReturning(
   past: Past,

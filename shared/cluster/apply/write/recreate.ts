@@ -78,9 +78,12 @@ export function mayRecreate(desired: Unstructured, release: Release): true | str
 }
 
 /**
- * Returns true if the object may be recreated, and otherwise advice for the user. It is like {@link mayRecreate},
- * except in a rollback. A rollback must delete no data, so it never recreates bound storage or an object that contains
- * others. It also gets different advice, because its manifest cannot be edited.
+ * Returns true if the object may be deleted and recreated, and otherwise advice for the user. Outside of a rollback,
+ * the result is that of {@link mayRecreate}.
+ *
+ * A rollback must delete no data, so it never recreates a Namespace, a CRD or storage. A PersistentVolumeClaim that is
+ * not bound to a volume is an exception. The advice differs too, because the user cannot edit the manifest of a
+ * rollback.
  */
 export function checkPermission({ desired, release, options }: Recreation, live: Unstructured): true | string {
   const allowed = mayRecreate(desired, release);
@@ -106,8 +109,9 @@ export function isBuiltIn({ apiVersion, kind }: Unstructured): boolean {
 }
 
 /**
- * Whether the apply returns these immutable fields to earlier values, and the live version allows recreating the
- * object. If an upgrade was allowed to recreate the object to change the fields, its revert may recreate it too.
+ * Whether the apply reverts an upgrade that was allowed to recreate the object, in which case the revert may recreate
+ * it too. That is so if the apply sets all the immutable `fields` back to earlier values, and {@link mayRecreate}
+ * accepts the live object.
  */
 async function undoesRecreation(
   { desired, release, options: { past } }: Recreation,

@@ -99,7 +99,10 @@ export function patchMerged(
   return sendWithoutNulls(body, (body) => sendMerged(context, body, live, ignore, managedFields));
 }
 
-/** Like {@link updateObject}, but also writes the differences between `live` and `edited`, in the same request. */
+/**
+ * Like {@link patchMerged}, but merges `body` into `edited`, which is a modified copy of `live`. One patch therefore
+ * writes both those modifications and `body`.
+ */
 export async function updateEdited(
   context: WriteContext,
   body: Unstructured,

@@ -32,8 +32,8 @@ export class PluginError extends Error {
 
 const RENDER_TYPES = { helm: "Helm", kustomize: "Kustomize", directory: "Manifests" } as const;
 /**
- * Matches the Argo CD annotations that are not reported as lost. Each is converted, is an instruction to the parent
- * Application, or affects only how Argo CD works internally.
+ * Matches the Argo CD annotations of an Application that need no "Convoy has no equivalent" warning. Each of them is
+ * converted to a Release setting, tells an app of apps how to sync this Application, or is internal to Argo CD.
  */
 const KNOWN_ANNOTATION = new RegExp(
   "/(sync-wave|sync-options|compare-options|skip-reconcile|manifest-generate-paths|refresh|application-set-refresh|" +
@@ -65,7 +65,8 @@ export function convertApplication(application: Fields, context: ApplicationCont
     if (!key.match(/^(notifications|link\.argocd)\.argoproj\.io\/|^argocd\.argoproj\.io\/compare-options$/)) continue;
     metadata.at("annotations").key(key).drop("", "it affects only what Argo CD displays or sends", "Minor");
   }
-  // For a following root, report only unknown Argo CD annotations. An import reports the annotations of all tools.
+  // When Convoy follows the repository, warn only about unknown Argo CD annotations. This loop is skipped for the
+  // one-time `convoy import`, which reports the unconverted annotations of all tools.
   for (const key of context.isFollowed ? Object.keys(metadata.peek("annotations") ?? {}) : []) {
     if (key.startsWith("argocd.argoproj.io/") && !KNOWN_ANNOTATION.test(key)) {
       metadata.at("annotations").key(key).drop("", "Convoy has no equivalent");
@@ -133,14 +134,16 @@ function readSources(spec: Fields): Fields[] {
 }
 
 /**
- * Returns the render type, such as Helm, that the user has declared with `--plugin` for the source's plugin.
- * @throws PluginError if the plugin is not declared
+ * Returns what renders the source in place of its Argo CD plugin, such as Helm, as the user has declared with
+ * `--plugin`.
+ * @throws PluginError if the user has declared nothing for this plugin
  */
 function readPluginType(source: Fields, { plugins = {} }: ApplicationContext): string {
   const name = source.string("plugin.name") ?? "";
   if (!Object.hasOwn(plugins, name)) throw new PluginError(source);
   for (const field of ["plugin.env", "plugin.parameters"].filter((field) => source.items(field).length > 0)) {
-    // Put a digest of the field in the message, so that editing the field changes the message and shows in a plan.
+    // Put a digest of the ignored field into the warning. An edit of the field changes no manifest, so only the changed
+    // warning makes that edit visible in a plan.
     const digest = sha256(canonicalJson(source.peek(field))).slice(0, 8);
     source.drop(field, `Convoy renders with ${plugins[name]} and ignores this input of the plugin (digest ${digest})`);
   }

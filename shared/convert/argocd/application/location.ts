@@ -73,7 +73,8 @@ function convertRevision(
   resolved: string | undefined,
 ): JsonObject | undefined {
   const revision = source.string("targetRevision") ?? "HEAD";
-  // Fail instead of ignoring `tagPrefix`, because the bare version could select the tag of another application.
+  // Fail instead of ignoring `tagPrefix`. Without its prefix, a version such as `1.2.0` could select a Git tag that
+  // belongs to another application in the same repository.
   if (source.string("tagPrefix") && (isRange(revision) || /^v?\d+(\.\d+)*([-+].*)?$/.test(revision))) {
     source.fail(
       "tagPrefix",

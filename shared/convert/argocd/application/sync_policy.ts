@@ -64,7 +64,8 @@ function readOptions(policy: Fields, { isFollowed }: ApplicationContext): Set<st
   return new Set(
     policy.items("syncOptions").map((item) => {
       const option = item.string() ?? "";
-      // Do not report Validate=false for a following root, whose Releases drop unknown fields wherever Argo CD does.
+      // Do not warn about Validate=false when Convoy follows the repository. The Releases then drop unknown fields in
+      // the same cases as Argo CD, so the option makes no difference.
       if (!CARRIED_OPTIONS.test(option) && !(isFollowed && option === "Validate=false")) {
         const impact = option === "PrunePropagationPolicy=orphan" ? "DataLoss" : "Deployment";
         item.drop("", `${option}: ${LOST_OPTIONS.get(option) ?? "the option is unknown"}`, impact);

@@ -321,7 +321,8 @@ Deno.test("httpTransport() does not count a pause of its own process against a p
   const send = async () => await (await transport.request({ method: "GET", path: "/" })).text();
   await send();
   const [session] = server.sessions;
-  // The first round sends the ping. After the pause, every timer is due before the acknowledgement is read.
+  // Fire all timers twice without yielding, as after a pause of the process. The first round sends the ping, and the
+  // second fires its timeout before the acknowledgement can be read.
   for (let round = 0; round < 2; round++) for (const run of [...timers]) timers.delete(run) && run();
   await send();
   assert.deepEqual([...server.sessions].map((open) => open === session), [true]);

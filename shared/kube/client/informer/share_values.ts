@@ -8,7 +8,8 @@ const MAX_STRINGS = 4_096;
 const MAX_DEPTH = 32;
 
 /**
- * The strings of recent objects, for reuse. Without it, `JSON.parse` leaves a copy of each name, digest and message.
+ * Interns the strings of recently parsed objects. `JSON.parse` alone allocates a separate copy of a name, digest or
+ * message for each object that contains it.
  */
 const strings = new Map<string, string>();
 

@@ -143,8 +143,8 @@ async function predictObject(
 }
 
 /**
- * Returns the result of a dry-run apply, from the cache if it is still valid, or undefined if the hub rejects the
- * manifest.
+ * Returns the result of a dry-run apply, from the cache if it is still valid. Returns undefined if Convoy's API server
+ * rejects the manifest.
  */
 async function dryRun(
   { target, signal, progress }: ChangeContext,
@@ -155,8 +155,9 @@ async function dryRun(
   const basis = digestBasis(manifest, live);
   const known = progress?.dryRuns.get(id);
   const version = live?.metadata.resourceVersion;
-  // Unless this reconcile directly continues the last one, also require the same resourceVersion. A new one may mean
-  // that field managers have changed, which the cached object does not show.
+  // Reuse the cached result only if the live object's resourceVersion is unchanged too. A new one may mean that its
+  // field managers have changed, which `basis` does not cover. Skip that check if this reconcile resumes one that only
+  // paused to let other Releases run.
   if (known?.basis === basis && (progress!.isContinued || known.version === version)) return known.result;
   const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal };
   const result = resource && await target.client.apply<Unstructured>(resource, manifest, options).catch((error) => {

@@ -163,7 +163,8 @@ export function selectManagedObjects(objects: readonly Unstructured[]): readonly
 
 /**
  * Returns the phases in which the hook runs for this action.
- * @param argoHooks selects the hooks that follow Argo CD's rule, by which install and upgrade hooks run in both cases
+ * @param argoHooks which hooks follow Argo CD's rule that install hooks also run in upgrades, and upgrade hooks also
+ * run in installs
  */
 export function hookPhases(object: Unstructured, action: RolloutAction, argoHooks?: ArgoHooks): HookPhase[] {
   const triggers = parseHook(object)?.triggers ?? [];
@@ -288,7 +289,7 @@ export function describeHook(object: Unstructured): string | undefined {
   return `is a hook: ${texts.join(", ")}${weight === 0 ? "" : `, weight ${weight}`}`;
 }
 
-/** Whether a hook runs to completion: it is a Job or a Pod, or its record is marked as `awaited`. */
+/** Whether a hook runs to completion. That is so for a Job, for a Pod, and for another kind if `awaited` is set. */
 export function runsToCompletion({ group, kind, awaited }: Pick<HookRecord, "group" | "kind" | "awaited">): boolean {
   return (group === "batch" && kind === "Job") || (!group && kind === "Pod") || awaited === true;
 }

@@ -6,7 +6,10 @@ export interface RenderProblem {
   line: number;
   column: number;
   message: string;
-  /** The message, split into Convoy's own text and text that may need redaction. If unset, all of it may. */
+  /**
+   * The message, split into Convoy's own text and text that may need redaction. If it is unset, the whole message may
+   * need redaction.
+   */
   wording?: Wording;
 }
 

@@ -139,7 +139,8 @@ export interface JsonnetJob {
 
 export interface EngineLimits {
   /**
-   * The limit on the engine's CPU time, in milliseconds. Unlike elapsed time, it is not used up by a busy machine.
+   * The limit on the engine's CPU time, in milliseconds. It counts CPU time instead of elapsed time, so that a render
+   * does not time out just because the machine is busy.
    * @default 30_000
    */
   timeoutMs?: number;

@@ -194,7 +194,8 @@ test("rendering with the engines", {}, {
       });
       return (objects[0] as { spec: { containers: { name: string }[] } }).spec.containers.map(({ name }) => name);
     };
-    // Only the built-in schema says that containers are merged by name.
+    // With a custom schema, the patch replaces the list of containers. With the built-in schema, it merges them by
+    // name. So the result shows which schema each build has used.
     const own = '{"definitions": {"Pod": {"type": "object", ' +
       '"x-kubernetes-group-version-kind": [{"version": "v1", "kind": "Pod"}]}}}';
     assert.deepEqual(await patch("first", own), ["b"]);

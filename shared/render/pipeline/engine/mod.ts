@@ -37,7 +37,8 @@ const MAX_RSA_KEYS = 16;
 const MIB = 2 ** 20;
 /**
  * The label that the Kustomize library writes for `buildMetadata: [managedByLabel]`. Unlike the executable, the library
- * has no version, and "(devel)" is invalid in a label value, so it is replaced with `VERSIONED_LABEL`.
+ * does not know its version and writes "(devel)", which is invalid in a label value. Convoy therefore replaces this
+ * label with `VERSIONED_LABEL` in the output.
  */
 const UNVERSIONED_LABEL = '"app.kubernetes.io/managed-by":"kustomize-(devel)"';
 const VERSIONED_LABEL = '"app.kubernetes.io/managed-by":"kustomize-v5.8.3"';

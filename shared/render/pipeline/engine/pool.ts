@@ -17,8 +17,8 @@ import {
 interface PoolOptions {
   program: URL;
   /**
-   * Returns the binary, which the first worker compiles. The pool retains the compiled module, because a worker starts
-   * several times faster with it.
+   * Returns the WebAssembly binary of the render engines, which the first worker compiles. The pool passes the compiled
+   * module to later workers, because they start several times faster with it.
    */
   binary: () => Compressed | WebAssembly.Module;
   /** Returns the initial memory of a new worker, which takes over its buffer. */
@@ -38,7 +38,7 @@ interface PoolOptions {
   keepsWorker?: boolean;
   /** Whether the first worker starts with the settings for large jobs, so that it need not be replaced for one. */
   expectsLargeJobs?: boolean;
-  /** Times idle workers, waiting jobs and the checks of CPU time. */
+  /** Provides the timers for idle workers, for waiting jobs and for the checks of CPU time. */
   clock: Clock;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Rewrites a chart's values schemas so that a `$ref` to a fragment of a remote schema allows any value. The engine
- * replaces each remote schema with `true`, in which a fragment such as `#/definitions/x` cannot be resolved.
+ * Rewrites a chart's values schemas so that a `$ref` such as `https://example.com/schema.json#/definitions/x` allows
+ * any value. The Helm engine does not download a remote schema, but replaces it with `true`, the schema that allows
+ * everything. The fragment `#/definitions/x` cannot be resolved in `true`, so it must be removed.
  * @module
  */
 import { Buffer } from "node:buffer";
@@ -24,8 +25,9 @@ async function editFile(path: string, data: Uint8Array): Promise<Uint8Array> {
 }
 
 /**
- * Removes the fragment from each `$ref` to a schema that is not embedded in this file. A reference can be relative to
- * an `$id`, so embedded schemas are recognized by the last segment of their URL.
+ * Removes the fragment (`#...`) from each `$ref` to a schema that is not embedded in this file. A schema counts as
+ * embedded if the last path segment of its URL equals that of an `$id` in the file. Whole URLs cannot be compared,
+ * because a `$ref` can be relative.
  */
 function editSchema(text: string): string {
   const embedded = new Set([...text.matchAll(/"\$?id"\s*:\s*"([^"#]+)/g)].map(([, id]) => posix.basename(id!)));

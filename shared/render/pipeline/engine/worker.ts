@@ -1,8 +1,9 @@
 /**
- * The worker script, which starts the engines and then runs one job at a time. It has few imports,
- * because `deno task build` embeds it as a separate script.
+ * The worker script, which starts the engines and then runs one job at a time. It has few imports, because
+ * `deno task build` embeds it as a separate script.
  *
- * Messages carry ArrayBuffers. Deno searches each message for ports, and would visit every byte of a typed array.
+ * Messages must carry ArrayBuffers instead of typed arrays. Deno searches each message for `MessagePort` objects, and
+ * that search would visit every byte of a typed array.
  * @module
  */
 import { parentPort } from "node:worker_threads";

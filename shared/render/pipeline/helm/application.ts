@@ -44,8 +44,8 @@ interface HelmRecord extends Installation {
 
 /**
  * Finds an existing installation of the application on the cluster, or returns undefined if there is none. Helm's
- * release record proves an installation only while some of its objects exist, because the record remains after Convoy
- * has taken an application over and removed it.
+ * release Secret proves an installation only if some of the objects that it lists still exist. That is because the
+ * Secret remains if Convoy takes over an application and later uninstalls it.
  *
  * @throws RenderError if the cluster cannot be read
  */
@@ -90,8 +90,9 @@ function selectProbes(objects: readonly Unstructured[]): Unstructured[] {
 }
 
 /**
- * Removes the Secrets from `probes`, the objects that show whether the application is installed, if the list includes a
- * workload. An uninstall can leave a Secret behind with the workload's PersistentVolumeClaim, so it proves nothing.
+ * `probes` are the objects whose existence shows that the application is installed. If they include a workload, this
+ * removes the Secrets from them. An uninstall can leave a Secret behind together with the workload's
+ * PersistentVolumeClaim, so an existing Secret does not prove an installation.
  */
 function withoutSecrets(probes: Unstructured[]): Unstructured[] {
   return probes.some(isWorkload) ? probes.filter(({ kind }) => kind !== "Secret") : probes;

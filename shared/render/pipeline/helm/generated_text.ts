@@ -41,7 +41,7 @@ export class GeneratedTexts {
 
   /**
    * Returns the earlier value that corresponds to a newly generated one, such as the deployed password for a new random
-   * one. Returns undefined if no field has shown what that value was.
+   * one. Returns undefined if `learn` has not recorded an earlier value for it.
    */
   recall(value: JsonValue): JsonValue | undefined {
     if (typeof value !== "string") return undefined;
@@ -52,8 +52,9 @@ export class GeneratedTexts {
   }
 
   /**
-   * Replaces the generated values in a text with their earlier values. `isComplete` is false if a value was not
-   * replaced although `earlierText` may contain an earlier one.
+   * Replaces each newly generated value in `text`, such as a random password, with its earlier value. `earlierText` is
+   * the previous version of the same field. `isComplete` is false if a value could not be replaced although
+   * `earlierText` may contain its predecessor.
    */
   restore(text: string, earlierText: string | undefined): { text: string; isComplete: boolean } {
     const parts = this.split(text);
@@ -67,8 +68,9 @@ export class GeneratedTexts {
       earlierText!.match(new RegExp(`[\\w+/-]{${part.replace(/=+$/, "").length},}`, "g"))?.some((word) =>
         !result.includes(word)
       ) ?? false;
-    // A value counts as newly added to a multi-line file unless the earlier text has a word that is at least as long
-    // and is missing from the result. A value with special characters never counts as new, because it is not one word.
+    // A generated value needs no earlier value if it was just added to a multi-line file. Assume that it was, unless
+    // the earlier text has a possible predecessor: a word that is at least as long and is missing from the result.
+    // Never assume it for a value with special characters, because this search by words could not find its predecessor.
     const isNew = (part: string): boolean =>
       earlierText?.includes("\n") === true && /^[\w+/=-]+$/.test(part) && !hasCandidate(part);
     const isComplete = restored.every((part, at) => part !== undefined || isNew(parts[at]!));
@@ -77,8 +79,8 @@ export class GeneratedTexts {
 }
 
 /**
- * Returns the pairs of words that differ between two renders of a text. Such words are generated values that a template
- * has transformed.
+ * Compares the text of one field in two renders with the same inputs, and returns the pairs of words that differ. Such
+ * a word is a random value that a template has transformed, for example by encoding it.
  */
 export function findGeneratedWords(first: string, second: string): [first: GeneratedValue, second: GeneratedValue][] {
   const [a = [], b = []] = [first, second].map((text) => text.match(/[\w+/-]+/g) ?? []);

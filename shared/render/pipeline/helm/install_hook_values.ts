@@ -1,6 +1,7 @@
 /**
- * Finds the generated values of Helm install hooks that an upgrade must keep. Under Argo CD's rules, an upgrade applies
- * the install hooks again, which would otherwise replace values such as their certificates.
+ * Finds the generated values (such as certificates) in a chart's install hooks that an upgrade must keep. With
+ * `spec.render.argocd`, an upgrade applies the install hooks again, as Argo CD does. That would otherwise replace those
+ * values with new ones.
  * @module
  */
 import { X509Certificate } from "node:crypto";
@@ -13,7 +14,10 @@ import { GeneratedTexts } from "./generated_text.ts";
 import type { EarlierObject, Sample } from "./keep_generated.ts";
 import { selectRenewed } from "./renewed_values.ts";
 
-/** Selects the install hooks that are updated in place and have an earlier version. */
+/**
+ * Selects the install-only hooks that an upgrade would overwrite: those that do not run to completion, such as a
+ * Secret, and for which `earlier` finds a previous version.
+ */
 export async function selectUpdatedHooks({ objects }: Sample, earlier: EarlierObject): Promise<Unstructured[]> {
   const hooks: Unstructured[] = [];
   for (const object of objects.filter(isInstallOnlyHook)) {
@@ -23,8 +27,11 @@ export async function selectUpdatedHooks({ objects }: Sample, earlier: EarlierOb
 }
 
 /**
- * Selects the generated values that an upgrade would normally renew, but that appear in the hooks or in the input of
- * their checksums. It also selects the other certificates of the same certificate authority, because a renewed
+ * Selects the generated values that must be kept for `hooks`, although an upgrade would normally generate them anew
+ * (see `selectRenewed`). These are the values that appear in one of the hooks, or in a hook's manifest that the chart
+ * hashes for a checksum.
+ *
+ * A selected certificate brings along its key and the other certificates of its certificate authority, because a new
  * `caBundle` would not match a certificate that is kept.
  */
 export function selectHookValues(hooks: readonly Unstructured[], { generated, checksums }: Sample): GeneratedValue[] {

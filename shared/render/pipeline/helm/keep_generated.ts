@@ -34,13 +34,16 @@ interface GeneratedField {
 }
 
 interface KeepOptions {
-  /** Whether to keep only the generated values in Secrets, their copies in other objects, and their checksums. */
+  /**
+   * If true, only the generated values in Secrets keep their earlier values, as do their copies in other objects and
+   * their checksums. All other generated values stay as they were just rendered.
+   */
   isLimitedToSecrets?: boolean;
   /** Selects further fields to keep when `isLimitedToSecrets` is set. */
   isAlsoKept?(object: Unstructured, value: JsonValue): boolean;
   /**
-   * Renders the chart again as for the first sample render, but each generator call such as `randAlphaNum` returns the
-   * result of `replace`.
+   * Renders the chart again with the same inputs. Each call of a generator function, such as `randAlphaNum`, returns
+   * the result of passing its value from the first render to `replace`.
    */
   replay?(replace: (generated: GeneratedValue) => JsonValue): Promise<readonly Unstructured[] | undefined>;
 }
@@ -53,7 +56,10 @@ export interface GeneratedKey {
 
 export interface Preserved {
   objects: Unstructured[];
-  /** The fields that were preserved as a whole although they also contain fixed text. */
+  /**
+   * The fields that keep their whole earlier value, because the generated part could not be replaced alone. They
+   * therefore miss a change to the fixed text around that part.
+   */
   frozen: string[];
   keys: GeneratedKey[];
   hasEarlier: boolean;
@@ -96,8 +102,8 @@ export async function keepGenerated(
   for (const { value, earlier } of kept) {
     if (typeof value === "string" && typeof earlier === "string") texts.learn(value, earlier);
   }
-  // Render the chart again with the preserved values, because only its templates know what else they derive from them,
-  // such as a hash or a nested encoding.
+  // Render the chart again, with its generator functions returning the earlier values. Only the templates know what
+  // else they derive from those values, such as a hash or a nested encoding.
   const isReplayed = (fresh.length > 0 || objects.some((object) => !findSecond(object))) &&
     first.generated.some(({ value }) => texts.recall(value) !== undefined);
   const findReplayed = createCounterpartFinder(
@@ -117,8 +123,8 @@ export async function keepGenerated(
   const readEarlier: EarlierObject = async (object) => earlier.get(object) ?? await findEarlier(object);
   for (const field of kept) await updateChecksum(field, findInput, findCovered, readEarlier);
   return {
-    // An object with a generated name has no earlier version, but can contain a preserved value. Take it from the
-    // render that used the preserved values.
+    // If an object's name is random, take the object from the render that used the earlier values. Such an object
+    // cannot be matched with an earlier version, but it can contain a kept value such as a password.
     objects: objects.map((object) => !findSecond(object) && findReplayed(object) || object),
     frozen,
     keys: secrets.map(({ object, path: [, key], value, earlier }) => ({
@@ -132,9 +138,12 @@ export async function keepGenerated(
 }
 
 /**
- * Restores the deployed checksums of the Secrets that the chart reads with `lookup`, if their data is unchanged. During
- * an install, a chart generates one password for the Secret and another when it computes the checksum. The first
- * upgrade would correct the checksum, and so needlessly restart the workloads that read the Secret.
+ * Keeps the deployed checksum annotations of the Secrets that the chart reads with `lookup`, if the Secrets' data is
+ * unchanged.
+ *
+ * During an install, `lookup` finds nothing, so the chart generates one password for the Secret and a different one
+ * when it computes the checksum. In the first upgrade, `lookup` finds the Secret, so the checksum would change and
+ * needlessly restart the workloads.
  *
  * @param renderInstall renders the chart as if those Secrets were missing
  */
@@ -183,8 +192,8 @@ function isOfOtherUser({ value, earlier }: GeneratedField): boolean {
 }
 
 /**
- * Returns an index of the generated values for each sample. The indexes include the words in Secrets that the templates
- * have derived from those values.
+ * Returns one index of generated values for each of the two renders. If a template has transformed such a value before
+ * writing it to a Secret, the index also has the transformed word.
  */
 function indexTexts(
   first: Sample,
@@ -201,7 +210,10 @@ function indexTexts(
   ];
 }
 
-/** Whether the field is equal in both sample renders once its known generated values are removed. */
+/**
+ * Whether the field has the same text in both renders once the known generated values are removed. If so, its fixed
+ * text can be told apart from its generated values.
+ */
 function isSeparable({ value, second }: GeneratedField, texts: GeneratedTexts, secondTexts: GeneratedTexts): boolean {
   return equalJson(selectFixed(texts.split(`${value}`)), selectFixed(secondTexts.split(`${second}`)));
 }
@@ -211,9 +223,12 @@ function selectFixed(parts: readonly string[]): string[] {
 }
 
 /**
- * Returns a function that tells whether a field is the checksum of a Secret. The values cannot simply be compared,
- * because a chart renders the Secret a second time to hash it, with other random values. A hash of a time, or of a
- * generator call that no Secret uses, such as `randAlphaNum 5`, does not count: it is meant to change.
+ * Returns a function that tells whether a field is the checksum of a Secret. It examines the text that the chart
+ * hashed, but cannot compare that text with the Secret: to compute the hash, a chart renders the Secret a second time,
+ * with other random values.
+ *
+ * A hash of a time is not such a checksum. Neither is a hash of a generator call that no Secret uses, as in
+ * `randAlphaNum 5 | sha256sum`. Those hashes are meant to change in each render.
  */
 function createChecksumTest(
   generated: readonly GeneratedValue[],
@@ -364,10 +379,11 @@ async function updateChecksum(
 }
 
 /**
- * Returns a function that finds the other objects that a field's checksum covers. The checksum's input can be their
- * manifests, their data or an embedded file.
+ * Returns a function that finds the objects from which a checksum field was computed, apart from the object that has
+ * the field. Its argument `input` is the hashed text. That can be the objects' manifests, their data, or a file that is
+ * embedded in them.
  *
- * @param generating the objects with generated values
+ * @param generating the objects that contain generated values, such as random passwords
  */
 function createCoverageFinder(
   objects: readonly Unstructured[],

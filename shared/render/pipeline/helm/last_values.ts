@@ -38,8 +38,9 @@ export function locateSecret({ spec }: Release, { metadata: { namespace, name } 
 }
 
 /**
- * Returns the generated values of a rendered Secret, in base64. If the Render does not record which keys are generated,
- * all keys count, unless its inputs show that the chart is deterministic (`pure`).
+ * Returns the entries of a rendered Secret whose values the chart has generated, such as random passwords, in base64.
+ * If `render` does not record which keys are generated, this returns all entries, or none if the chart is known to be
+ * deterministic (`inputs.pure`) or `inputs` is unset.
  */
 export function selectGeneratedData(
   secret: Unstructured,
@@ -87,9 +88,11 @@ export async function findLastValues(
 }
 
 /**
- * Returns the generated values, in base64, that were overwritten in the live Secret by values from the chart's inputs.
- * Only overwrites since the last successful rollout count. After a rollout has succeeded with a supplied password, the
- * application's data may depend on it, so the generated one is not restored.
+ * Returns the generated values, in base64, that the live Secret had before a rollout overwrote them with values that
+ * the user supplied. An example is a random password that was replaced with one from the Helm values.
+ *
+ * Only overwrites since the last successful rollout count. Once a rollout has succeeded with the supplied password, the
+ * application's data may depend on it, so the generated one must not be restored.
  */
 export async function findReplacedValues(
   live: Unstructured,

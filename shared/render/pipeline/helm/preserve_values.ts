@@ -1,4 +1,8 @@
-/** Decides which of a chart's generated values a render keeps. @module */
+/**
+ * Decides which of a chart's generated values, such as random passwords and certificates, keep their earlier values
+ * when the chart is rendered again.
+ * @module
+ */
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { RenderError } from "../common/error.ts";
 import type { GeneratedValue } from "../engine/contract.ts";
@@ -16,11 +20,13 @@ import {
 import { saltsInput, selectRenewed } from "./renewed_values.ts";
 
 /**
- * Which generated values a render keeps from the earlier objects:
+ * Which generated values a new render takes from the previous versions of its objects:
  * - `All`: all of them.
- * - `Secrets`: the values in Secrets, with their copies and checksums, except for those of {@link selectRenewed}.
- * - `AllIfValid`: all values, if each has an earlier one that is known to suit the chart's inputs. Otherwise the same
- *   as `Secrets`.
+ * - `Secrets`: the values in Secrets, with their copies and checksums. The values that {@link selectRenewed} selects,
+ *   such as certificates, are still generated anew.
+ * - `AllIfValid`: like `All` if every value has an earlier one that is known to be still valid, and otherwise like
+ *   `Secrets`. For example, the `bcrypt` hash of a supplied password may be invalid, because the password may have
+ *   changed.
  */
 export type KeptValues = "All" | "Secrets" | "AllIfValid";
 
@@ -32,23 +38,23 @@ interface Options {
   /** Whether upgrades apply the install hooks again, as in Argo CD. If so, those hooks keep all generated values. */
   updatesInstallHooks: boolean;
   /**
-   * Renders the chart again. `select` receives the generated values of the first render, and returns those to reuse.
-   * The other values are generated anew.
+   * Renders the chart again. `select` receives the values that were generated for the argument `first` of
+   * `preserveValues`, and returns those to reuse. The other values are generated anew.
    */
   render(select?: (generated: readonly GeneratedValue[]) => GeneratedValue[]): Promise<Sample>;
 }
 
 /**
- * Replaces the generated values in a render of a chart with their earlier values. Returns the resulting objects, and
- * the keys of Secrets that later upgrades keep.
+ * Replaces the generated values in `first`, a new render of a chart, with their earlier values. Returns the resulting
+ * objects, and the Secret keys whose generated values must also be preserved in later upgrades.
  */
 export async function preserveValues(first: Sample, options: Options): Promise<Preserved> {
   const { earlier, keeps, setting, render } = options;
   const isLimitedToSecrets = keeps === "Secrets";
   const hooks = isLimitedToSecrets && options.updatesInstallHooks ? await selectUpdatedHooks(first, earlier) : [];
   const hookValues = hooks.length > 0 ? selectHookValues(hooks, first) : [];
-  // The chart is rendered twice, and only values that differ between these two samples are preserved. A value is
-  // therefore renewed if the second sample repeats it.
+  // Render the chart a second time. `keepGenerated` restores the earlier value only of fields that differ between the
+  // two renders. So to let a field keep its new value, the second render must repeat that value from the first.
   const second = isLimitedToSecrets ? await repeatRenewed(first, hooks, hookValues, render) : await render();
   const findHook = createCounterpartFinder(hooks);
   const hookTexts = new GeneratedTexts(hookValues);
@@ -58,7 +64,8 @@ export async function preserveValues(first: Sample, options: Options): Promise<P
     replay: (replace) =>
       render((generated) => generated.map((one) => ({ ...one, value: replace(one) }))).then(
         ({ objects }) => objects,
-        // The replay may fail, because a template can reject a value that was rotated on the cluster. Go on without it.
+        // If a template rejects an earlier value, such as one that someone has changed on the cluster, continue without
+        // the result of this render.
         (error) =>
           error instanceof RenderError && !(error.cause instanceof EngineFailure) ? undefined : Promise.reject(error),
       ),
@@ -74,8 +81,9 @@ export async function preserveValues(first: Sample, options: Options): Promise<P
 }
 
 /**
- * Renders the second sample. It repeats the first sample's values that an upgrade renews, such as certificates, so that
- * they are not preserved. The values of `hooks` are generated anew, so that they are preserved.
+ * Renders the chart a second time, for the comparison that decides which values are preserved. Values that an upgrade
+ * should renew, such as certificates, are copied from `first`, so they are equal in both renders and are not preserved.
+ * `hookValues` are generated anew, so they differ and are preserved.
  */
 async function repeatRenewed(
   first: Sample,
@@ -85,13 +93,13 @@ async function repeatRenewed(
 ): Promise<Sample> {
   if (hooks.length === 0 || selectRenewed(first.generated).length === 0) return await render(selectRenewed);
   const fresh = await render();
-  // Replace each value of a hook with a fresh one. Identical generator calls get their results in order, so omitting a
-  // value would shift the later ones.
+  // Replace each of `hookValues` with its value from `fresh`, instead of omitting it from the list of reused values.
+  // Identical generator calls take their results from that list in order, so an omission would shift the later ones.
   const replace = (one: GeneratedValue): GeneratedValue =>
     hookValues.includes(one) && fresh.generated[first.generated.indexOf(one)] || one;
   const sample = await render((generated) => selectRenewed(generated).map(replace));
-  // Take the hooks themselves from the fresh render, because they can contain a generated value in a form that cannot
-  // be recognized, such as a formatted time.
+  // Take the hook objects from `fresh`, in which all values are new. A hook can contain a generated value in a form
+  // that `selectHookValues` does not recognize, such as a formatted time.
   const findHook = createCounterpartFinder(hooks);
   const findFresh = createCounterpartFinder(fresh.objects.filter(findHook));
   const objects = sample.objects.map((object) => findFresh(object) ?? object);

@@ -1,4 +1,8 @@
-/** Identifies the generated values that an upgrade renews even in a Secret: certificates, times and salted hashes. @module */
+/**
+ * An upgrade normally keeps the values that a chart has generated for a Secret, such as random passwords. This module
+ * identifies the exceptions, which are generated again: certificates, times and salted hashes.
+ * @module
+ */
 import { X509Certificate } from "node:crypto";
 import { isObject } from "../../../base/json/mod.ts";
 import type { GeneratedValue } from "../engine/contract.ts";
@@ -19,8 +23,8 @@ export function selectRenewed(generated: readonly GeneratedValue[]): GeneratedVa
 }
 
 /**
- * Whether both renders passed the same text to a salting function such as `bcrypt`. If so, the text comes from the
- * chart's inputs, and is not a generated password.
+ * Whether two renders of a chart passed the same text to a salting function such as `bcrypt`. If so, the text comes
+ * from the chart's inputs, because a random password would differ between the renders.
  */
 export function saltsInput(first: readonly GeneratedValue[], second: readonly GeneratedValue[]): boolean {
   const calls = new Set(second.map(({ call }) => call));

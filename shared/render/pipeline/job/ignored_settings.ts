@@ -38,9 +38,11 @@ export function findIgnoredSettings(settings: Settings, collected: CollectedFile
       // The output of any renderer can have Helm's test hooks.
       if (field === "runTests") continue;
       if (isForAnyType && (field === "upgradeCRDs" || field === "keepGenerated")) continue;
-      // Do not warn about this pair: up to version 0.5.0, `convoy create` set both, whatever the source's type.
+      // Do not warn about `keepGenerated` if `restartOnConfigChange` is set too. Up to version 0.5.0, `convoy create`
+      // set both, whatever the source's type.
       if (field === "keepGenerated" && settings.restartOnConfigChange) continue;
-      // A converted Argo CD Application gets `keepGenerated` in case its kustomization has charts, so do not warn.
+      // Do not warn if the Release was converted from an Argo CD Application. The conversion sets `keepGenerated` in
+      // case the kustomization has charts.
       if (field === "keepGenerated" && settings.argocd) continue;
       // Generated values are also preserved for the charts of a kustomization.
       if (field === "keepGenerated" && built?.files.some(isChartFile)) continue;

@@ -62,9 +62,9 @@ const recorders = new WeakMap<InputStore, { cache: ReadCache<Inputs>; gate: Rend
 const submoduleCaches = new WeakMap<InputStore, LRUCache<string, SkippedSubmodules>>();
 
 /**
- * Returns a digest of the artifact's files that a render of `path` depends on. It also covers the commits of the
- * submodules there that were not fetched. A Release thus sees a submodule update at once, and not only together with a
- * later commit that removes something.
+ * Returns a digest of the artifact's files that a render of `path` depends on. It includes the commits of any unfetched
+ * Git submodules among those paths, so that a Release notices a submodule update at once. Convoy refuses to prune in a
+ * revision that updates such a submodule, so an update noticed late would block a later, unrelated removal.
  * @throws ArtifactError if the artifact is unavailable
  */
 export async function digestSourceInputs(

@@ -59,11 +59,11 @@ export interface RenderContext extends ChartOrigin, DecryptionKeys {
   /** Whether plain manifests are rendered without `render.kustomize`, as earlier versions did. @default false */
   ignoresOverlay?: boolean;
   /**
-   * The kind of the Argo CD or Flux object that the Release was converted from. If set, the render reproduces the way
-   * in which that tool changes folded scalars (`>`).
+   * The kind of the Argo CD or Flux object that the Release was converted from. If set, the render reproduces a bug of
+   * that tool, which adds or removes line breaks in some folded YAML scalars (`>`).
    */
   convertedKind?: string | undefined;
-  /** Whether the Release only observes. @default false */
+  /** Whether the Release has `observeOnly`, and so applies nothing. @default false */
   isObserving?: boolean | undefined;
 }
 
@@ -93,7 +93,10 @@ interface CommonJob {
   /** The values for `${NAME}` substitution, or undefined if substitution is disabled. */
   variables: ReadonlyMap<string, string> | undefined;
   images: readonly SelectedImage[] | undefined;
-  /** Marks a job whose folded scalars (`>`) change as in Argo CD or Flux. The field only affects the job's digest. */
+  /**
+   * Marks a job that may alter the line breaks of folded YAML scalars (`>`), as Argo CD or Flux does. The field only
+   * serves to change the job's digest.
+   */
   reprintsFolded?: true;
 }
 
@@ -198,8 +201,9 @@ async function createJob(
   for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
   const { imagePolicies, convertedKind } = context;
   const base = { ...common, secrets, plainInputs, unreadable, notes, staleDependencies, imagePolicies, convertedKind };
-  // Convoy 0.5.0 left folded scalars as they were written. Changing the job's digest replaces a Render of that version.
-  // Do so only for a Release that observes, because its new Render deploys nothing.
+  // Convoy 0.5.0 did not alter folded YAML scalars (`>`) as Argo CD and Flux do. Change the job's digest, so that
+  // manifests stored by that version are rendered again. Do so only if the Release has `observeOnly`, because the new
+  // manifests would otherwise be deployed.
   const versioned = (read: readonly EngineFile[]): CommonJob =>
     convertedKind && context.isObserving && mayHaveFolded(read) ? { ...common, reprintsFolded: true } : common;
   if (type === "Manifests") {

@@ -23,7 +23,11 @@ import { isRemote, readLock } from "../helm/missing_dependencies.ts";
 import { own, words } from "../wording.ts";
 
 export interface ChartOrigin {
-  /** Whether the files come from a registry or a bucket, so that no commit can correct them. @default false */
+  /**
+   * Whether the chart comes from a registry or a bucket instead of Git, so that only its publisher can correct a
+   * subchart's version.
+   * @default false
+   */
   isPublished?: boolean;
   /** Lists the files of the applied revision, if they are available. Called only if a chart dependency is stale. */
   listAppliedFiles?: () => Promise<SourceFiles | undefined>;

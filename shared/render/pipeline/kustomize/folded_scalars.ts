@@ -17,7 +17,9 @@ const HEADER = / >[-+\d]{0,2}(?:[ \t]+#|[ \t]*(?:$|\\[rn]))/m;
  */
 const QUOTED = / $|[^\t\n -~\xa0-\ud7ff\ue000-\ufefe\uff00-\ufffd]/m;
 
-/** Returns the value of a folded scalar after go-yaml has written and parsed it. */
+/**
+ * Returns the value of a folded scalar after go-yaml has written and parsed it, which can add or remove line breaks.
+ */
 export function reprintFolded(text: string): string {
   if (QUOTED.test(text)) return text;
   // To decide whether to double a line break, go-yaml should test the next line, but tests the first line of the
@@ -36,7 +38,10 @@ export function listFoldedInCharts(outputs: readonly HelmOutput[]): string[] {
     .flatMap(({ path, text }) => HEADER.test(text) ? listFolded(splitLikeHelm(path, text)) : []);
 }
 
-/** Lists the folded scalars that go-yaml changes in objects and strategic merge patches, without their last line break. */
+/**
+ * Lists the folded scalars whose value {@link reprintFolded} changes, each without its last line break. It searches the
+ * Kubernetes objects in `yaml` or, for a kustomization, its inline strategic merge patches.
+ */
 export function listFolded(yaml: string, isKustomization = false): string[] {
   if (!HEADER.test(yaml)) return [];
   return yaml.split(/^(?=---\s)/m).filter((document) => HEADER.test(document)).flatMap((document) => {

@@ -1,7 +1,7 @@
 /**
  * Restarts a workload when its ConfigMaps or Secrets change, by annotating its Pod template with digests of their data.
- * A deployed workload keeps its digests, or stays without any, until a rollout changes data that it reads. So neither a
- * new digest key nor an upgrade of Convoy restarts it.
+ * A deployed workload keeps its digests, or stays without any, until a rollout changes data that it reads. So it does
+ * not restart when Convoy is upgraded, or when the secret key for computing the digests changes.
  * @module
  */
 import { createHmac } from "node:crypto";
@@ -34,8 +34,8 @@ interface DigestOptions {
   /** Whether the objects are the deployed ones with placeholders. They get new digests wherever those have one. */
   isStandIn?: boolean | undefined;
   /**
-   * Whether the objects have placeholders instead of Secret data. If so, they are not compared with live data, because
-   * the result would reveal whether a guessed value is correct.
+   * Whether the objects have placeholders instead of Secret data, as in a plan. If so, they are not compared with live
+   * data, because the author of a change could guess a secret and see from the result whether the guess is right.
    */
   hasPlaceholders?: boolean | undefined;
   /** Whether the chart takes values from the cluster. */
@@ -55,8 +55,8 @@ export async function addConfigDigests(objects: Objects, options: DigestOptions)
   const annotated = await mapLimit([...readConfigs(objects, release)], async ([id, reader]) => {
     const old = await findRunning(id, reader, earlier.get(id), options);
     let { workload } = reader;
-    // Include the old annotations, so that the workload keeps a digest if its ConfigMap or Secret moves to another
-    // Release.
+    // Also process the digest annotations that the running workload has. If its ConfigMap or Secret moves to another
+    // Release, the annotation would otherwise disappear, which would restart the workload.
     const annotations = [...listDigestAnnotations(old?.workload), ...reader.reads.map((read) => read.annotation)];
     for (const annotation of new Set([DIGEST_ANNOTATION, ...annotations])) {
       const select = ({ reads }: ConfigReader): ConfigRead[] =>
@@ -85,19 +85,20 @@ export async function addConfigDigests(objects: Objects, options: DigestOptions)
 }
 
 /**
- * Returns a new digest that differs from `kept`, so that the workload restarts. If the workload was first deployed
- * without a digest, the result has the form `CURRENT-FIRST`, where FIRST is the hash of its configuration at that time.
- * Reverting to that configuration returns "", which removes the digest and yields the original Render.
+ * Returns a digest that differs from `kept`, the workload's current one, so that the workload restarts. If the workload
+ * was first deployed without a digest, the result has the form `CURRENT-FIRST`: the hashes of its new and of its first
+ * configuration. If the configuration returns to the first one, the result is "". That removes the annotation, so the
+ * manifest is the same as at first.
  */
 function replaceDigest(kept: string, oldHash: string, hash: (salt?: string) => string): string {
   const [current, first] = kept ? kept.split("-") : ["", oldHash];
   if (kept && hash() === first) return "";
-  // Salt the hash if it equals the kept one. That happens if this rollout undoes a rotation made on the cluster, and
-  // the workload must still restart.
+  // Salt the hash if it equals the current one, because the workload must still restart. That happens if a Secret was
+  // edited directly on the cluster, and this rollout restores its earlier value.
   return hash(hash() === current ? current : "") + (first ? `-${first}` : "");
 }
 
-/** Whether the workloads of two Renders have the same digests. */
+/** Whether the workloads in two lists of objects have the same digests of their ConfigMap and Secret data. */
 export function haveSameDigests(first: Objects, second: Objects): boolean {
   const list = (objects: Objects): string[] =>
     objects.flatMap((object) => listDigestAnnotations(object).map((name) => readDigest(object, name))).sort();
@@ -109,7 +110,10 @@ function listDigestAnnotations(workload: Unstructured | undefined): string[] {
     .filter((name) => name.startsWith(DIGEST_ANNOTATION));
 }
 
-/** Returns the workload and its configuration before the rollout. Objects that the Release takes over come from the cluster. */
+/**
+ * Returns the workload and the ConfigMap and Secret data that it reads, as they are before the rollout. Objects that
+ * this Release has not deployed yet, such as those installed by another tool, are read from the cluster.
+ */
 async function findRunning(
   id: string,
   reader: ConfigReader,
@@ -117,10 +121,11 @@ async function findRunning(
   { release, readLive, getKey, hasPlaceholders }: DigestOptions,
 ): Promise<ConfigReader | undefined> {
   const { workload, reads } = reader;
-  // Tolerate failed reads in a preview, because a plan or a user's machine may have no access to the cluster.
+  // Tolerate failed reads in a plan or in a render on a user's machine, because these may have no access to the
+  // cluster.
   const isPreview = hasPlaceholders || !getKey;
-  // Do not rely on the last Render if the Release has been observing, because another tool may have changed the objects
-  // since.
+  // Do not rely on the last deployed manifests if the Release has had `observeOnly` since then, because another tool
+  // may have changed the objects.
   const known = release.status?.observedSince && !isPreview ? undefined : deployed;
   const unknown = reads.filter((read) => read.effect === "Restart" && !(known && findRead(known, read)));
   const getPod = (object: Unstructured): unknown => getField(object, "spec", "template", "spec");
@@ -131,8 +136,8 @@ async function findRunning(
   if (!running) return deployed;
   const sources = await mapLimit(release.spec.observeOnly ? [] : unknown, async ({ object }) => {
     const live = await read(object);
-    // Use the manifest of a custom resource that requests a Secret, so that it counts as unchanged. The live object has
-    // defaults that the manifest lacks.
+    // For a custom resource from which an operator creates a Secret, use the new manifest instead of the live object,
+    // so that it counts as unchanged. The live object has defaults that the manifest lacks, and would always differ.
     return !live ? [] : object.apiVersion === "v1" && !isPreview ? live : object;
   });
   const found = readConfigs([running, ...sources.flat()], release).get(id)?.reads ?? [];
@@ -162,10 +167,11 @@ async function isChanged(old: ConfigReader, reader: ConfigReader, options: Diges
 }
 
 /**
- * Returns the objects of a stored Render, adjusted so that a workload restarts if and only if its configuration
- * changes. The stored digests do not guarantee that, because each depends on the Render before it, and earlier versions
- * of Convoy wrote none by default.
- * @param token identifies a rollout that still has to apply the objects
+ * Adjusts earlier manifests that are deployed again, as in a rollback, so that a workload restarts if and only if its
+ * ConfigMaps or Secrets change. The digests in those manifests do not guarantee that, because each depends on the
+ * manifests deployed before it, and earlier versions of Convoy wrote none by default.
+ * @param token identifies the rollout, if it has yet to apply the objects. It is hashed into a new digest for a
+ * workload that must restart although its old and new digests are equal
  */
 export async function keepLiveDigests(
   objects: Objects,

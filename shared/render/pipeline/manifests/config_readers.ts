@@ -33,8 +33,8 @@ export type ConfigEffect =
   | "OtherKind";
 
 /**
- * One use of a ConfigMap or Secret by a workload, either as a mounted directory or at container start. `data` has only
- * the keys of this use.
+ * One use of a ConfigMap or Secret by a workload: either as a mounted directory, or in a way that is read only when a
+ * container starts, such as `env`. `data` has only the keys that this use reads.
  */
 export interface ConfigRead extends ConfigSource {
   /** `Kind/name`. */
@@ -102,8 +102,8 @@ export function readConfigs(objects: readonly Unstructured[], release: Release):
 export function listChangedReads(earlier: ConfigReader, { reads }: ConfigReader): ConfigRead[] {
   return reads.filter((read) => {
     const before = findRead(earlier, read);
-    // An ExternalSecret that was written once and now refreshes counts as changed, because its operator now applies the
-    // edits that it had ignored.
+    // Count it as a change if an ExternalSecret switches from writing its Secret once to refreshing it. Its operator
+    // then applies the earlier edits that it had ignored.
     const isResumed = before?.isWrittenOnce && !read.isWrittenOnce;
     return read.effect !== "None" && (isResumed || !equalJson(before?.data, read.data));
   });

@@ -12,7 +12,10 @@ export interface ConfigSource {
   writer: "Convoy" | "KnownOperator" | "OtherOperator";
   /** What determines each key. {@link ALL_KEYS} holds what can affect any of them. */
   data: Record<string, unknown>;
-  /** Whether the operator never updates an existing Secret, even if the object that requests it changes. */
+  /**
+   * Whether the operator never updates the Secret after creating it, even if the custom resource that defines the
+   * Secret, such as an ExternalSecret, changes.
+   */
   isWrittenOnce?: boolean;
 }
 
@@ -21,7 +24,9 @@ export const ALL_KEYS = "*";
 
 /** The kinds that request a Secret are named after it, such as SopsSecret, VaultStaticSecret and KafkaUser. */
 const REQUESTS_SECRET = /(?<!Push)Secret$|^SecretProviderClass$|Password|Credential|Certificate$|User$/;
-/** Matches the fields with which a custom resource refers to an existing Secret, instead of requesting one. */
+/**
+ * Matches the fields of a custom resource that name an existing Secret to read, and not one for its operator to create.
+ */
 const READS_SECRET = /^(import|existing)|^(valueFrom|secretKeyRef)$/;
 
 /** Returns a function that lists the objects that supply a ConfigMap or Secret. */

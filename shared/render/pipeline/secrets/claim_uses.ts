@@ -43,7 +43,10 @@ export function listClaimUses(secret: string, objects: readonly Unstructured[]):
   return { claims: users.flatMap(({ claims }) => claims), serverClaims: servers.flatMap(({ claims }) => claims) };
 }
 
-/** Describes the workloads that use the Secret, if there are any. @param objects as for {@link listClaimUses} */
+/**
+ * Collects the configuration of the workloads that use the Secret. Returns undefined if no workload uses it.
+ * @param objects the Release's manifests that are in the Secret's namespace
+ */
 export function describeClient(secret: string, objects: readonly Unstructured[]): Client | undefined {
   const users = objects.map(describeWorkload).filter(({ secrets }) => secrets.includes(secret));
   if (users.length === 0) return undefined;

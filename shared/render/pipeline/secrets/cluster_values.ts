@@ -8,8 +8,8 @@ import { secretData } from "./secret_data.ts";
 export type Span = readonly [number, number];
 
 /**
- * Identifies a key of a Secret whose value comes from the cluster, through `lookup` or as a preserved generated value.
- * It does not contain the value itself.
+ * Identifies a key of a Secret whose value comes from the cluster: either the chart reads it with `lookup`, or Convoy
+ * keeps a random value that was deployed earlier. It does not contain the value itself.
  */
 export interface ClusterValue {
   /** The result of {@link identifySecret}. */
@@ -31,9 +31,10 @@ export function identifySecret({ metadata: { namespace = "", name, annotations }
 }
 
 /**
- * Returns a {@link ClusterValue} that records which spans of a key's text come from the cluster.
- * @param parts alternates between fixed text (even indexes) and values from the cluster (odd indexes)
- * @param fallback the span to use if `text` does not contain the fixed parts. Defaults to the whole text
+ * Returns a {@link ClusterValue} that records which character ranges of a key's `text` come from the cluster.
+ * @param parts alternates between fixed text (even indexes) and values from the cluster (odd indexes), as in
+ * `["password=", value, ";"]`
+ * @param fallback the range to record if `text` does not contain the fixed parts. Defaults to the whole text
  */
 export function locateValue(
   secret: string,

@@ -20,7 +20,11 @@ import type { SecretTexts } from "./secret_texts.ts";
 
 type Settings = Partial<ReleaseSpec["render"]>;
 
-/** Returns the resolved settings, and the variables that remain for `substitute`. @throws RenderError */
+/**
+ * Returns the settings with each placeholder replaced by its value from the entry point's Secret. Also returns the
+ * `variables` without that Secret's keys, for use by `spec.render.substitute`.
+ * @throws RenderError
+ */
 export function resolveEntryValues(
   settings: Settings,
   variables: readonly Variable[] | undefined,
@@ -37,8 +41,8 @@ export function resolveEntryValues(
   }
 
   const { substitute, ...resolved } = replaceEntryValues(settings as JsonValue, read, secrets) as Settings;
-  // Remove the reference to that Secret. The job then has the same digest as if the values were in the spec, so moving
-  // them to the Secret triggers no new render.
+  // Remove the entry point's Secret from `variablesFrom`. The job then has the same digest as if the values were in the
+  // spec, so moving them from the spec to the Secret triggers no new render.
   const { variablesFrom = [], ...rest } = substitute!;
   const others = variablesFrom.filter(({ name }) => !name.endsWith(ENTRY_VALUES_SUFFIX));
   const isUnused = others.length === 0 && equalJson(rest, { strategy: "WithVariables", strict: true });
@@ -49,9 +53,10 @@ export function resolveEntryValues(
 }
 
 /**
- * Returns a copy of `root` in which each placeholder for an entry point's value is replaced with that value.
- * @param read returns the value of a key of the Secret
- * @param secrets collects each form in which a value is inserted, so that it can be redacted
+ * Returns a copy of `root` in which each placeholder is replaced with its value from the entry point, the manifest that
+ * was applied by hand to start Argo CD or Flux.
+ * @param read returns the value of a key of the Secret that holds the entry point's values
+ * @param secrets collects each inserted text, such as a value's base64 form, so that it can be redacted from messages
  */
 export function replaceEntryValues(root: JsonValue, read: (key: string) => string, secrets?: SecretTexts): JsonValue {
   function resolve(reference: string): string {

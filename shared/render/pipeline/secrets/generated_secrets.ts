@@ -1,5 +1,6 @@
 /**
- * Records which Secrets have generated values, and the PersistentVolumeClaims whose data may need those values.
+ * Records which Secrets have values that a chart has generated, such as random passwords, and the
+ * PersistentVolumeClaims whose data may be unusable without those values.
  * @module
  */
 import type { Release } from "../../../api/mod.ts";
@@ -36,8 +37,8 @@ interface Content {
 
 /**
  * Returns a record for each Secret that has generated values. It omits hooks, which are never pruned.
- * @param origins the origin of each such Secret, keyed by {@link identifySecret}
- * @param earlier the active Render
+ * @param origins what an upgrade does with the values of each such Secret, keyed by {@link identifySecret}
+ * @param earlier the Release's current manifests, which `objects` will replace
  */
 export function recordGeneratedSecrets(
   objects: readonly Unstructured[],
@@ -61,8 +62,9 @@ export function recordGeneratedSecrets(
 }
 
 /**
- * Lists the Secrets of a Render that have generated values. If the Render does not record them, as with Convoy 0.5.0,
- * all its Secrets count, unless its inputs show that the chart is deterministic (`pure`).
+ * Lists the Secrets with generated values in a Render (stored snapshot of manifests). If the Render does not record
+ * them, as with Convoy 0.5.0, it lists all of the Secrets, unless the status shows that the chart is deterministic
+ * (`inputs.pure`) or has no `inputs` for this Render.
  */
 export function listGeneratedSecrets(release: Release, renderRef: string, render: Content): readonly GeneratedSecret[] {
   if (render.generatedSecrets) return render.generatedSecrets;

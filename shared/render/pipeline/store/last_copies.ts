@@ -1,4 +1,8 @@
-/** Finds the Renders that hold the last copy of a generated value. @module */
+/**
+ * Finds the Renders (stored snapshots of manifests) that hold the last copy of a value that a chart has generated, such
+ * as a random password.
+ * @module
+ */
 import { LRUCache } from "lru-cache";
 import type { Release } from "../../../api/mod.ts";
 import { limitEntries } from "../../../base/runtime/mod.ts";
@@ -11,8 +15,8 @@ import { secretData } from "../secrets/secret_data.ts";
 import { tryGetRender } from "./store.ts";
 
 /**
- * The maximum number of expired Renders that are retained for their generated values. Without a limit, a chart that
- * gives its Secret a new name in each rollout would retain all of them.
+ * The maximum number of Renders that are due for deletion, but are kept for their generated values. Without a limit,
+ * all Renders would be kept for a chart that gives its Secret a new name in each rollout.
  */
 const MAX_RENDERS = 20;
 
@@ -22,7 +26,10 @@ const MAX_RENDERS = 20;
  */
 const results = new LRUCache<string, string[]>(limitEntries(10_000));
 
-/** Selects the expired Renders in which a Secret has a generated value that no later Render has. */
+/**
+ * From the `expired` Renders, which are due for deletion, selects those in which a Secret has a generated value that no
+ * later Render has.
+ */
 export async function selectLastCopies(
   client: KubeClient,
   release: Release,
@@ -39,9 +46,10 @@ export async function selectLastCopies(
   for (const [at, row] of rows.entries()) {
     if (row.inputs?.pure || !expired.includes(row.renderRef)) continue;
     const render = await tryGetRender(client, release.metadata, row.renderRef);
-    // If a key holds only a generated value, this Render is needed unless a later one has the same value, because a
-    // user may have overridden it by mistake. For all other keys, it is enough that a later Render has the key. Those
-    // keys change routinely, because they have other text around the value or are not recorded as generated.
+    // If a key's whole text is a generated value, keep this Render unless a later one has the same value, because a
+    // user may have overridden the value by mistake. For any other key, such as a URL that contains the password, it is
+    // enough that a later Render has the key. Such a key can change routinely, while the generated value stays the
+    // same.
     const isWhole = (secret: Unstructured, key: string): boolean =>
       render?.clusterValues?.some((one) => one.secret === identifySecret(secret) && one.key === key && !one.spans) ??
         false;

@@ -31,17 +31,17 @@ export const CHUNK_CHARACTERS = 700 * 1024;
 const MAX_BYTES = 256 * 2 ** 20;
 /** The maximum uncompressed size of the parsed Renders that are cached per client. */
 const CACHE_BYTES = 32 * 2 ** 20;
-/** The annotation of chunk 0 that holds the result of `recordHiddenSpans`. */
+/** The annotation on a Render's first chunk that records which text a diff hides. See `recordHiddenSpans`. */
 const HIDDEN_SPANS = "convoy.kumodo.io/hidden-spans";
-/** The annotation of chunk 0 that holds the result of `recordLookupSpans`. */
+/** The annotation on a Render's first chunk that holds the result of `recordLookupSpans`. */
 const LOOKUP_SPANS = "convoy.kumodo.io/lookup-spans";
-/** The annotation of chunk 0 that holds `clusterValues` as JSON. */
+/** The annotation on a Render's first chunk that holds `RenderContent.clusterValues` as JSON. */
 const CLUSTER_VALUES = "convoy.kumodo.io/cluster-values";
-/** The annotation of chunk 0 that holds `generatedSecrets` as JSON. */
+/** The annotation on a Render's first chunk that holds `RenderContent.generatedSecrets` as JSON. */
 const GENERATED_SECRETS = "convoy.kumodo.io/generated-secrets";
-/** The annotation of chunk 0 that holds `valuesDigest`. */
+/** The annotation on a Render's first chunk that holds `RenderContent.valuesDigest`. */
 const VALUES_DIGEST = "convoy.kumodo.io/values-digest";
-/** The annotation of chunk 0 that holds the outlines of a conversion. */
+/** The annotation on a Render's first chunk that holds `RenderContent.outlines`. */
 const OUTLINES = "convoy.kumodo.io/outlines";
 
 /** A stored render. The objects are shared and frozen. */

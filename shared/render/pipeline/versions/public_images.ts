@@ -13,7 +13,7 @@ import { selectManagedObjects } from "../annotations/hooks.ts";
 
 /** Limits the size of `publicImageParts`. Further parts count as secret. */
 const MAX_PARTS = 128;
-/** The maximum number of images that one version in a Release's status lists. */
+/** The maximum number of images in one entry of a Release's `status.versions`. */
 const MAX_IMAGES = 50;
 const PART = /[^/:@]+/g;
 const WORD = /[\w+-]+(?:\.[\w+-]+)*/g;
@@ -44,8 +44,8 @@ export function findPublicImageParts(objects: readonly Unstructured[], hiddenSpa
 }
 
 /**
- * Returns the `images` and `omittedImages` fields of a version in a Release's status. Parts of an image that may come
- * from a Secret are redacted.
+ * Returns the `images` and `omittedImages` fields for an entry of a Release's `status.versions`. Parts of an image
+ * reference that may come from a Secret are redacted.
  */
 export function describePublicImages(
   all: readonly string[],

@@ -1,4 +1,8 @@
-/** Finds the applications of a checkout, and renders them with the tools' own programs. Nothing here asks Convoy. @module */
+/**
+ * Finds the Argo CD and Flux applications in a checkout, and renders them with the real `helm`, `kustomize` and `flux`
+ * programs. The results are independent of Convoy, so that its plans can be checked against them.
+ * @module
+ */
 import { writeFileSync } from "node:fs";
 import { basename, join, matchesGlob } from "node:path";
 import { type JsonObject, stringifyJson } from "../../../../shared/base/json/mod.ts";
@@ -30,7 +34,10 @@ export class ApplicationFinder {
 
   constructor(private readonly url: string, private readonly kubeVersion: string) {}
 
-  /** Returns the applications that an entry point reaches, by `KIND NAMESPACE/NAME`. */
+  /**
+   * Returns the applications that `entry`, a top-level Argo CD or Flux object, deploys directly or through other
+   * applications. The keys are `KIND NAMESPACE/NAME`.
+   */
   find(tree: Checkout, entry: JsonObject): Map<string, Application> {
     const objects = new Map([[getKey(entry), entry]]);
     const applications = new Map<string, Application>();
@@ -64,7 +71,10 @@ export class ApplicationFinder {
 
   readonly #parents = new WeakMap<object, string[]>();
 
-  /** Lists the files that may define Applications or AppProjects. Other folders are rendered only if they change. */
+  /**
+   * Lists the files that may define Applications or AppProjects. To discover applications, `find` renders only the
+   * Applications whose folder has such a file. The others are rendered only if a commit changes their inputs.
+   */
   #listParents(tree: Checkout): string[] {
     return this.#parents.getOrInsertComputed(
       tree.ids,
@@ -143,7 +153,7 @@ export class ApplicationFinder {
       const location = locateChart(url.includes("://") ? url : `oci://${url}`, chart, revision);
       return { ...this.#template(tree, [name, ...location, ...flags], values, []), charts: [chart] };
     }
-    // Argo CD also accepts a slash after the host.
+    // Rewrite `git@host/path` to `git@host:path`, because Argo CD accepts both.
     if (normalizeGitUrl(url.replace(/^(git@[^:/]+)\//, "$1:")) !== normalizeGitUrl(this.url)) {
       return { inputs: stringifyJson(object.spec!), render: () => "it has another repository, or several sources" };
     }

@@ -47,7 +47,8 @@ await using stack = new AsyncDisposableStack();
 const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
 const base = new Checkout(clone, join(dir, "base"));
 const merged = new Checkout(clone, join(dir, "merged"));
-// The local plan has its own working tree, because Helm and Kustomize download charts into theirs.
+// Give `convoy plan --local` a working tree of its own, because Helm and Kustomize download charts into `base` and
+// `merged`.
 const planned = new Checkout(clone, join(dir, "planned"));
 planned.git("remote", "set-url", "origin", options.url);
 base.switchTo(`${commits[0]}^`);
@@ -100,7 +101,7 @@ Deno.exitCode = totals.wrong === 0 && totals.objects > 0 ? 0 : 1;
 
 interface Expected {
   changes: { id: string; after: JsonObject | undefined; isRandom(): boolean }[];
-  /** The applications whose inputs change, and that one of the programs cannot render. */
+  /** The applications whose inputs the commit changes, and that Helm, Kustomize or Flux cannot render. */
   failures: string[];
   /** Whether Helm, Kustomize or Flux fails to render one of these applications after the change. */
   lacksNewVersion?: boolean;
@@ -173,8 +174,8 @@ function addChanges(expected: Expected, key: string, ...sides: (Application | un
 }
 
 /**
- * Lists the differences between the plan and the expected changes. It ignores namespaces, because Helm and Kustomize
- * leave the default namespace to the cluster.
+ * Lists the differences between the plan and the changes that rendering with Helm, Kustomize and Flux shows. It ignores
+ * namespaces, because Helm and Kustomize leave it to the cluster to fill in the default namespace.
  */
 function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanReport, written: JsonObject[]): string[] {
   const listed = report.releases.flatMap(({ diff }) => diff === undefined ? [] : report.diffs[diff]!.objects)
@@ -186,7 +187,8 @@ function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanRepor
     const index = listed.indexOf(id);
     if (index >= 0) listed.splice(index, 1);
     const isEqual = index >= 0 && (!after || after.kind === "Secret" || contents.has(formatContent(after)));
-    // A generated value, such as a certificate, differs in each run of Helm.
+    // Tolerate a difference in an object with random values, such as a certificate, because they differ in each run of
+    // Helm.
     if (!isEqual && !isRandom()) mistakes.push(index < 0 ? `the plan lacks ${id}` : `other content of ${id}`);
   }
   if (lacksNewVersion && report.verdict.startsWith("Passed")) mistakes.push("the check passes");
@@ -194,8 +196,8 @@ function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanRepor
 }
 
 /**
- * Lists the diffs that only the local plan or only the server's plan has. It ignores the names of Releases, because a
- * local plan names an entry point after its file.
+ * Lists the diffs that only the local plan or only the server's plan has. It ignores the names of Releases, because
+ * they can differ: a local plan names the top-level Release after the file of the top-level Argo CD or Flux object.
  */
 function compareReports(...reports: [PlanReport, PlanReport]): string[] {
   const [local, served] = reports.map(({ releases, diffs }) =>

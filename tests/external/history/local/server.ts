@@ -68,7 +68,7 @@ export class Server implements AsyncDisposable {
     }
   }
 
-  /** Moves the root Releases to the commit's parent, then returns the plan for the commit. */
+  /** Makes the server follow the state just before `commit`, and then returns the plan for `commit`. */
   async plan(commit: string): Promise<PlanReport> {
     const { system } = this;
     const isFirst = !this.#main;
@@ -77,7 +77,8 @@ export class Server implements AsyncDisposable {
     if (isFirst) await this.#createRoots();
     else await runConvoy(system.ready.kubeconfig!, "sync", "gitrepository/apps");
     for (const { cluster } of this.roots) {
-      // Wait until the root's rollout has succeeded, because it prunes only at the end.
+      // Wait until the Release that converts the repository has finished its rollout, because it deletes the Releases
+      // of removed applications only at the end.
       const hasFollowed = (root: Release): boolean =>
         Boolean(root.status?.source?.revision.endsWith(this.#main!)) &&
         hasCondition(root, "Applied", "True", "Applied") && hasCondition(root, "RolloutSucceeded", "True");
@@ -98,7 +99,10 @@ export class Server implements AsyncDisposable {
     }
   }
 
-  /** Commits the files of `commit` on top of `main`, so that the server need not fetch a long history. */
+  /**
+   * Points `branch` to a new commit that has the files of `commit`, and whose parent is the last copy made for `main`.
+   * The server then need not fetch the repository's long history.
+   */
   async #copy(commit: string, branch: string): Promise<string> {
     const { repository } = this.system;
     const user = ["-c", "user.name=test", "-c", "user.email=test@convoy.invalid"];

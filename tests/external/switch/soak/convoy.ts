@@ -1,4 +1,4 @@
-/** Convoy's server and its commands as processes that the soak can kill. @module */
+/** Runs Convoy's server and CLI commands as processes that the soak test can kill. @module */
 import { join } from "node:path";
 import { type MeasuredProcess, startMeasured } from "../../../../scripts/bench/convoy_process.ts";
 import { createKubeClient, type KubeClient, kubeconfigFileTransport } from "../../../../shared/kube/client/mod.ts";

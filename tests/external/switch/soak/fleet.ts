@@ -33,7 +33,10 @@ export class Fleet {
 
   private constructor(readonly tool: Tool, readonly site: Site, readonly convoy: Convoy, readonly audit: AuditLog) {}
 
-  /** Starts a fleet in which the tool has deployed version 1 of each application, and Convoy observes them. */
+  /**
+   * Starts the test setup. When it returns, Argo CD or Flux has deployed version 1 of each application, and Convoy
+   * observes the applications.
+   */
   static async start(tool: Tool, applications: Application[], stack: AsyncDisposableStack): Promise<Fleet> {
     const options = { controllers: false, auditRules: AUDIT_RULES };
     const plane = stack.adopt(await startControlPlane(options), (plane) => plane.stop());
@@ -64,7 +67,8 @@ export class Fleet {
     const environment = [`KUBECONFIG=${plane.kubeconfig}`, `PATH=${dirname(await pinnedProgram("kubectl"))}`];
     await until("a plan without obstacles", async () => {
       const { code, output } = await convoy.run(["switch", ROOT, "--dry-run"]);
-      // Run the `kubectl patch` of the parent that the switch plan asks for, if there is one.
+      // The dry run can ask the user to `kubectl patch` the Argo CD or Flux object that deploys the applications. Run
+      // that command, if it is printed.
       const edit = /^ *(kubectl .* patch .*)$/m.exec(output)?.[1];
       if (edit) await run("env", [...environment, `HOME=${plane.dir}`, "/bin/sh", "-c", edit]);
       assert.ok(code === 0 && !output.includes("Skipped:"), output);
@@ -72,7 +76,7 @@ export class Fleet {
     });
   }
 
-  /** Commits a version of the application, and tells the tool. */
+  /** Commits a version of the application, and notifies Argo CD or Flux as a webhook would. */
   push(application: Application, version: number): Promise<void> {
     const { tool, site } = this;
     if (this.#pending.size === 0) {

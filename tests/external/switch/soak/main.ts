@@ -23,7 +23,8 @@ const { tool, count, applications, seed, verbose, isolated } = createCommand(
   .parse(Deno.args, { from: "user" }).opts();
 
 if (!isolated) {
-  // Both steps may need a download, so run them before entering the network namespace.
+  // Install the programs and bundle Convoy before entering the isolated network namespace, because both may need a
+  // download.
   await installPrograms(tool === "argocd" ? "argocd" : "switch");
   await bundledConvoy();
   Deno.exit((await runInNamespace(["run", "-A", import.meta.filename!, ...Deno.args, "--isolated"], "inherit")).code);

@@ -1,4 +1,8 @@
-/** Moves one application between the tools as a user does, and checks the cluster after each command. @module */
+/**
+ * Moves one application between Convoy and Argo CD or Flux with `convoy switch`, as a user does, and checks the cluster
+ * after each command.
+ * @module
+ */
 import assert from "node:assert/strict";
 import { wait } from "../../../../scripts/bench/convoy_process.ts";
 import { type Release, RELEASES } from "../../../../shared/api/mod.ts";
@@ -13,7 +17,10 @@ export type Victim = "the command" | "Convoy";
 type Deployer = "Convoy" | Tool["title"];
 
 const FLAGS = ["--yes", "--timeout=120"];
-/** How long to wait for recovery advice. The status can show a killed command as running for up to a minute. */
+/**
+ * How long to wait for `convoy status` to suggest how to recover from an interrupted switch. The status can show a
+ * killed command as running for up to a minute.
+ */
 const GAP_MS = 120_000;
 const MAX_REFUSALS = 30;
 
@@ -35,8 +42,10 @@ export class Mover {
   }
 
   /**
-   * Switches the application to Convoy, or back to the tool. Call it right after the newest commit has been applied.
-   * @returns whether the victim was killed. A command can end before the chosen moment.
+   * Switches the application to Convoy, or back to Argo CD or Flux. Call it right after the newest commit has been
+   * applied.
+   * @returns whether `victim`, the process to kill during the switch, was killed. It is not if the command ends before
+   * the random moment chosen for the kill.
    */
   async move(target: Deployer, random: Random, victim?: Victim): Promise<boolean> {
     const args = ["switch", this.#release, ...target === "Convoy" ? [] : ["--back"]];
@@ -74,7 +83,10 @@ export class Mover {
     assert.deepEqual(await this.#listDeployers(), [expected], `Only ${expected} should still be set to deploy`);
   }
 
-  /** Runs a command, and retries while it refuses to start, as it does until Convoy has compared the newest commit. */
+  /**
+   * Runs `convoy switch`, and retries while the command refuses to start. It refuses until Convoy has compared the
+   * newest commit with the cluster.
+   */
   async #run(args: string[], random: Random, victim?: Victim): Promise<"succeeded" | "killed" | "cut off"> {
     const { fleet: { convoy }, reporter } = this;
     for (let refusals = 0;; refusals++) {
@@ -95,7 +107,10 @@ export class Mover {
     }
   }
 
-  /** Kills the victim shortly after the start of a random step of the plan that the command prints. */
+  /**
+   * Runs `convoy switch`, which prints a numbered list of its steps. If `victim` is set, kills that process shortly
+   * after a random one of those steps has started.
+   */
   async #runAndKill(args: string[], random: Random, victim?: Victim): Promise<Result & { hasKilled: boolean }> {
     const { fleet: { convoy }, reporter } = this;
     if (!victim) return { ...await convoy.run([...args, ...FLAGS]), hasKilled: false };
@@ -150,8 +165,9 @@ export class Mover {
   }
 
   /**
-   * Lists the tools that are set to deploy the application. It first waits until the Release agrees with its root on
-   * whether the application is switched.
+   * Lists the tools that are set to deploy the application. It first waits until the application's Release has
+   * `observeOnly` off if and only if the `ROOT` Release, which generates it, lists the application as switched to
+   * Convoy.
    */
   async #listDeployers(): Promise<Deployer[]> {
     const { fleet: { convoy, tool, site }, application } = this;

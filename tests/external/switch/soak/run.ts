@@ -1,10 +1,16 @@
-/** Runs the soak for one tool. It needs a network namespace. @module */
+/**
+ * A soak test of `convoy switch`: it moves applications from Argo CD or Flux to Convoy and back many times. It must run
+ * in its own network namespace.
+ * @module
+ */
 import { Random } from "../../../random/history/random.ts";
 import { Fleet } from "./fleet.ts";
 import { Mover, type Victim } from "./mover.ts";
 import type { Tool } from "./tool.ts";
 
-/** In every fifth round trip (a switch and its return), the soak kills the command or Convoy. */
+/**
+ * In every fifth round trip (a switch to Convoy and back), the test kills the `convoy switch` command or Convoy itself.
+ */
 const KILL_EVERY = 5;
 
 export interface SoakOptions {
@@ -14,7 +20,9 @@ export interface SoakOptions {
   isVerbose?: boolean;
 }
 
-/** Returns whether every switch and every return has ended with exactly one deployer. */
+/**
+ * Returns whether, after every switch in either direction, exactly one of Convoy and `tool` deployed the application.
+ */
 export async function soak(tool: Tool, { count, seed, isVerbose, ...options }: SoakOptions): Promise<boolean> {
   const startedAt = performance.now();
   const log = (line: string): void => console.log(`${((performance.now() - startedAt) / 1000).toFixed(0)}s ${line}`);

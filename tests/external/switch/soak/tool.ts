@@ -1,4 +1,4 @@
-/** What the soak needs to know about the tool that Convoy replaces. @module */
+/** The interface through which the soak test of `convoy switch` drives *the tool*, which is Argo CD or Flux. @module */
 import type { KubeClient, KubeObject, Resource } from "../../../../shared/kube/client/mod.ts";
 import type { TestRepository } from "../../../support/sources/repository.ts";
 import type { ControlPlane } from "../../kube/control_plane.ts";
@@ -19,7 +19,10 @@ export interface Site {
 
 export interface Application {
   name: string;
-  /** Selects one of the two forms that each tool's applications have. */
+  /**
+   * Selects one of two variants of the application. With Flux, it is a Kustomization or a HelmRelease. With Argo CD, a
+   * new version changes either the Application's path or only the files in that path.
+   */
   isEven: boolean;
 }
 
@@ -32,14 +35,16 @@ export interface Tool {
   /** Returns the files that belong to no application. */
   buildCommon(url: string): Files;
   build(application: Application, version: number, url: string): Files;
-  /** Starts the controllers, and creates the parent. */
+  /**
+   * Starts the tool's controllers, and creates the parent: the Application or Kustomization that applies all others.
+   */
   start(site: Site, stack: AsyncDisposableStack): Promise<void>;
   /** Does what the tool's webhook does for a commit to these applications. */
   announce(site: Site, changed: Application[]): Promise<void>;
   locate(application: Application): { resource: Resource; namespace: string; release: string };
   /** Whether the tool applies the application's objects. */
   isActive(object: KubeObject): boolean;
-  /** Whether the parent still updates this object from Git. */
+  /** Whether the parent Application or Kustomization still updates this Argo CD or Flux object from Git. */
   isUpdated(object: KubeObject): boolean;
 }
 

@@ -144,7 +144,8 @@ export const FLEET: Record<string, Action> = {
       const { code, err } = await world.run(["wait", "root", "--revision", revision, "--timeout", "55"]);
       await world.runUntil(() => false, world.platform.lagMs);
       if (due && code !== 0) world.report({ rule: "root/waits", message: err });
-      // A Release that is named as waiting has the commit, but its conditions describe the hold.
+      // Do not check a Release that the command lists with "still waits". It has received the commit, but something
+      // blocks its rollout, so its conditions do not report a success.
       const claims = children.filter(({ app }) => app.has("set") || !err.includes(`/${app.name} still waits: `))
         .filter((release) => !editsUncreatedChild(world, release, revision))
         .filter(({ app, isHeld }) => !isHeld && !app.currentSettings.isManual)
@@ -193,8 +194,8 @@ export const FLEET: Record<string, Action> = {
 };
 
 /**
- * Whether the commit changes only the files of a child that the root has yet to create. The child's result then belongs
- * to the commit that adds the child.
+ * Whether the commit edits only the application's files, while the root Release has yet to create the application's
+ * Release from Git. That Release's result then counts for the commit that added its manifest, not for this one.
  */
 function editsUncreatedChild(world: World, release: ReleaseModel, commit: string): boolean {
   const { app } = release;

@@ -1,4 +1,8 @@
-/** Commits to a repository that a root follows, and switches its applications. @module */
+/**
+ * Test actions for an Argo CD or Flux repository that Convoy follows. They commit to it, and move its applications
+ * between that tool and Convoy with `convoy switch`.
+ * @module
+ */
 import { RELEASES, SWITCH_RECORD } from "../../../../shared/api/mod.ts";
 import { Http1Agent } from "../../../../shared/kube/client/http/http1.ts";
 import { patch } from "../../../harness/platform/patch.ts";
@@ -29,8 +33,11 @@ export async function installFollowing(world: World, app: App): Promise<void> {
 
 export const FOLLOW: Record<string, Action> = {
   /**
-   * `follow APP edit|toggle|break|repair [late|planned]` commits. Without `late`, the other tool deploys the commit at once.
-   * With `planned`, `convoy plan --local` runs first.
+   * `follow APP edit|toggle|break|repair [late|planned]` commits to the followed repository. `edit` changes the tag of
+   * `cart`, `toggle` adds or removes `ship`, and `break` and `repair` make the repository invalid or valid.
+   *
+   * Argo CD or Flux deploys the commit at once, unless `late` is given. With `planned`, `convoy plan --local` runs
+   * first.
    */
   follow: onApp({
     weight: 30,
@@ -72,7 +79,8 @@ export const FOLLOW: Record<string, Action> = {
       migration.withdrawn.add("cart");
       await commit(world, app, { ...before, tags });
       await world.runUntil(() => false, Number(seconds) * 1000);
-      // A step of the script can announce only one commit, so the second commit needs a new step.
+      // The second commit needs a new step of the script. A commit triggers a fetch through an annotation that holds
+      // the step number, so a second commit in the same step would trigger none.
       world.beginStep();
       await commit(world, app, before);
       await migration.deploy();
@@ -81,8 +89,9 @@ export const FOLLOW: Record<string, Action> = {
   }),
 
   /**
-   * `handover APP cart|root [back] [WRITES|silent]` runs `convoy switch` for one application or for the root. The command
-   * is killed after that number of writes. With `silent`, the other tool does not answer it.
+   * `handover APP cart|root [back] [WRITES|silent]` runs `convoy switch`, for the application `cart` or for the whole
+   * repository (`root`). With WRITES, the command is killed after that number of writes. With `silent`, Argo CD or Flux
+   * does not reconcile while the command runs.
    */
   handover: onApp({
     weight: 20,
@@ -107,7 +116,8 @@ export const FOLLOW: Record<string, Action> = {
         if (hasRecord) migration.switched.add(one);
         if (code !== 0) migration.interrupted.add(one);
         else if (!hasRecord) migration.interrupted.delete(one);
-        // The root has no Release for an application that it believes was removed from Git.
+        // Check the result only if the command succeeded and covered this application. The application has no Release
+        // if the last commit that Convoy has seen removes it.
         if (code !== 0 || !live || !release || !(target === "cart" || out.includes(`/${nameObject(app, one)} `))) {
           continue;
         }
@@ -139,7 +149,7 @@ async function runBesideTool(
     world.platform.clock.after(REFRESH_MS, () => {
       if (interruption !== "silent") round = round.then(reconcile);
       round = round.then(() => checkWriters(world, migration));
-      // The failure is thrown below.
+      // Prevent an unhandled rejection. `await round` below throws the error.
       round.catch(() => {});
       stop = schedule();
     });
@@ -151,7 +161,10 @@ async function runBesideTool(
   return result;
 }
 
-/** Lets no request of a command through after this number of writes, and loses the response to the last one. */
+/**
+ * Simulates killing a command at its write number `writes`. That write reaches the server, but its response is lost,
+ * and all later requests fail.
+ */
 function killAfter(writes: number): Disposable {
   return patch(Http1Agent.prototype, "request", (send) =>
     async function (this: Http1Agent, request, ...rest) {

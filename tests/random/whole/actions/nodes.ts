@@ -10,11 +10,14 @@ import { isUndisturbed } from "./progress.ts";
 
 /** The only node of a simulated cluster. */
 const NODE = "node-1";
-/** Longer than the timeouts of a rollout and its retry, followed by a rollback. */
+/** How long the node stays lost. It is enough for a rollout and its retry to time out, and for a rollback to follow. */
 const LOSS_MS = 120_000;
 const ROLLOUT_MS = 60_000;
 
-/** Whether the Release is the first to get a commit, and losing a node cannot affect another rollout on any cluster. */
+/**
+ * Whether the Release is the first of its application's Releases to get each commit, and losing a node cannot affect
+ * another rollout on any cluster.
+ */
 function canLoseNode(release: ReleaseModel, world: World): boolean {
   const { app, live } = release;
   const isAlone = !app.dependency && app.clusterWave === 0 && !world.hasRoot && !world.gitHost;
@@ -25,8 +28,8 @@ function canLoseNode(release: ReleaseModel, world: World): boolean {
 
 export const NODES: Record<string, Action> = {
   /**
-   * `losenode RELEASE SECONDS` commits, and loses the node SECONDS after the new Pod was created. The node comes back
-   * later.
+   * `losenode RELEASE SECONDS` commits a new version of the application. SECONDS after the new version reaches the
+   * cluster, the node stops reporting. It comes back after `LOSS_MS`.
    */
   losenode: onRelease({
     weight: 6,

@@ -34,7 +34,7 @@ export async function installShapeParents(world: World, app: App): Promise<void>
 }
 
 export const SHAPE_ACTIONS: Record<string, Action> = {
-  /** `reshape APP SHAPE` */
+  /** `reshape APP SHAPE` commits one of the `SHAPES`, for example one that renames or splits the ReleaseSet. */
   reshape: onApp({
     weight: 20,
     followers: ["confirmshape", "confirmshape", "reshape", "kill"],
@@ -47,7 +47,7 @@ export const SHAPE_ACTIONS: Record<string, Action> = {
     },
   }),
 
-  /** Confirms the prune of each parent that asks for it. */
+  /** `confirmshape APP` runs `convoy sync --confirm-prune` for each of APP's parent Releases whose prune is blocked. */
   confirmshape: onApp({
     weight: 20,
     followers: ["kill", "reshape", "network"],
@@ -69,7 +69,8 @@ export async function checkShapes(world: World): Promise<void> {
   for (const app of listShaped(world)) {
     const observation = getObservation(app);
     const had = (shape: Shape): boolean => app.revisions.some(({ value }) => value.shape === shape);
-    // Removing a plain Release is within the parents' prune limit, so it needs no confirmation.
+    // In the shape `releases`, the parent Release applies Releases without a ReleaseSet. Removing those needs no
+    // confirmation, because it stays within the parent's limit on deletions.
     const mayUninstall = had("none") && (observation.isConfirmed || had("releases"));
     const key = { namespace: "default", name: nameShaped(app) };
     for (const [index, cluster] of SHAPE_CLUSTERS.entries()) {
@@ -83,7 +84,10 @@ export async function checkShapes(world: World): Promise<void> {
   }
 }
 
-/** In the end, only the Releases of the newest commit remain, and the parents have nothing left to prune. */
+/**
+ * Checks the final state. Only the Releases that the newest commit declares may remain, besides the parent Releases
+ * that apply them. All must have succeeded, with nothing left to prune.
+ */
 export function listUnconvergedShapes(world: World): Violation[] {
   return listShaped(world).flatMap((app) => {
     const expected = [...listParents(app), ...listShapedReleases(app, app.head.value.shape ?? "set")].sort();

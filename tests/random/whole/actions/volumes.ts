@@ -1,4 +1,4 @@
-/** Rollbacks across a change that the cluster cannot take back. @module */
+/** A test action that rolls back a change that Kubernetes cannot undo: a larger PersistentVolumeClaim. @module */
 import { getField } from "../../../../shared/base/json_fields/mod.ts";
 import { CLAIMS } from "../../../../shared/cluster/deletion/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../../../shared/kube/client/mod.ts";
@@ -24,7 +24,7 @@ function runsNewest(world: World, release: ReleaseModel): boolean {
   return newest !== undefined && release.contains(newest) && hasSucceeded(world, release);
 }
 
-/** Whether nothing can keep the Release from taking the next commit, or from going back. */
+/** Whether nothing, such as a pin, a pause or a fault, can keep the Release from deploying a commit or rolling back. */
 function isUndisturbed(world: World, release: ReleaseModel): boolean {
   const { app } = release;
   const isFree = !app.has("set") || (world.getSet(app).pins.size === 0 && world.getSet(app).pausedStep === undefined);
@@ -45,7 +45,10 @@ function commit(world: World, app: App, content: Content): Promise<void> {
 }
 
 export const VOLUMES: Record<string, Action> = {
-  /** `enlarge APP` commits a new image with a larger claim, and rolls it back. The old Pods must return to that claim. */
+  /**
+   * `enlarge APP` commits a new image and a larger PersistentVolumeClaim, and then rolls back. The old image must run
+   * again, and the claim must keep its UID and its larger size.
+   */
   enlarge: onApp({
     weight: 60,
     followers: ["commit", "unpin", "unpinstep", "review", "kill"],

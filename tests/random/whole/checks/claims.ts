@@ -48,7 +48,7 @@ const STATEMENTS = {
   /** The objects also reflect the current spec, mutations and referenced inputs. */
   current({ world, release, deployed, snapshots }) {
     const { app, requests } = release;
-    // A Release that only observes applies no mutation.
+    // Skip an observe-only Release, because it does not apply the patches from `convoy mutate`.
     const isObserving = world.readRelease(release)?.spec.observeOnly;
     if (!isObserving && !snapshots.some((snapshot) => release.hasPatches(snapshot))) {
       return `the mutations are ${JSON.stringify(PATCH_NAMES.map((name) => requests[name]))}, not ${
@@ -111,8 +111,9 @@ const STATEMENTS = {
   hasRun: (subject) => !hasRun(subject) && "the revision has never run there",
 
   /**
-   * A commit status leaves out Releases that are observe-only, unmatched, retired or missing. It does include those
-   * that a set has yet to create.
+   * Like `hasRun`, but exempts the Releases that a commit status on the Git host ignores. These are observe-only,
+   * retired (uninstalled) or missing, or their ReleaseSet no longer selects their cluster. A Release that its
+   * ReleaseSet has yet to create is not exempt.
    */
   hasRunUnlessExcluded(subject) {
     const { world, release, commit } = subject;
@@ -198,7 +199,8 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     world.reporters.add(reporter);
     // A set can start the next rollout between the command's last read and its exit, before any time has passed.
     const current = reporter === "sync --wait" && release.app.has("set") ? release.since(world.now) : [release.live];
-    // While a command waits for Pods to stay up, a later rollout can replace the one that it reports.
+    // If the command has waited, accept any state that the cluster had during the wait. While the command waits for
+    // Pods to stay up, a later rollout can replace the one that it reports.
     const hasWaited = reporter.includes("wait") && madeAt < world.now;
     const snapshots = lagMs === 0 && !hasWaited ? current : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);

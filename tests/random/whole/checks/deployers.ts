@@ -6,12 +6,15 @@ import type { ToolObject } from "../other_tools/other_tool.ts";
 import type { Violation } from "../violation.ts";
 import { CATCH_UP_MS, type World } from "../world.ts";
 
-/** The time in which Convoy must notice a change of the tool's object or of the root, unless a fault delays it. */
+/**
+ * The time in which Convoy must notice a change of an Argo CD or Flux object, or of the Release that follows the
+ * repository. It does not apply while an injected fault is active.
+ */
 const NOTICE_MS = 3_000;
 
 /**
- * Checks that Convoy and the other tool never both deploy an application. Skipped after a restore, because the hub does
- * not know of switches made since its backup.
+ * Checks that Convoy and the other tool never both deploy an application. Skipped after `convoy restore`, because the
+ * restored Convoy does not know of any `convoy switch` that ran after the backup.
  */
 export async function checkWriters(world: World, { app, tool }: Migration): Promise<void> {
   for (const name of world.restoredStep < 0 ? FOLLOWED_NAMES : []) {
@@ -23,7 +26,10 @@ export async function checkWriters(world: World, { app, tool }: Migration): Prom
   }
 }
 
-/** Only an application that a switch has stopped can lose its deployer. */
+/**
+ * Runs `checkWriters`, and checks that `convoy status` reports an application that neither tool deploys. That can only
+ * happen after `convoy switch` has stopped the other tool, so other applications are skipped.
+ */
 export async function checkDeployers(world: World, migration: Migration): Promise<void> {
   await checkWriters(world, migration);
   for (const name of world.isCalm(CATCH_UP_MS) ? migration.switched : []) {
@@ -61,8 +67,8 @@ async function findViolation(world: World, migration: Migration, name: string): 
 }
 
 /**
- * Whether a switch may still be in progress. A killed command leaves its deadline, `until`, in the switch record. After
- * a clock jump, timers fire late, so the deadline is ignored.
+ * Whether `convoy switch` may still appear to be running. The command records its deadline, `until`, in an annotation,
+ * which stays if the command is killed. After a clock jump, timers fire late, so even an expired deadline counts.
  */
 function mayBeSwitching(world: World, { object }: ToolObject): boolean {
   const { until } = JSON.parse(object.metadata.annotations?.[SWITCH_RECORD] ?? "{}");

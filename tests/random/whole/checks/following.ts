@@ -1,4 +1,4 @@
-/** The rules for a root that follows another tool's repository. @module */
+/** Checks how Convoy follows an Argo CD or Flux repository, whose applications it converts to Releases. @module */
 import { CONFIG_MAPS, type ConfigMap, type Release } from "../../../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { FIRST_FOLLOWED, FOLLOWED_NAMES, nameObject, nameRelease, nameRoot } from "../model/followed.ts";
@@ -14,8 +14,10 @@ function readTag(release: Release | undefined): unknown {
 }
 
 /**
- * Checks that Convoy writes only to switched applications, takes each spec from a commit that builds, and removes no
- * Release because of a broken commit.
+ * Checks that Convoy:
+ * - writes only to applications that `convoy switch` has moved to it
+ * - takes each Release's spec from a commit that is not broken
+ * - removes no Release because of a broken commit
  */
 export async function checkFollowing(world: World): Promise<void> {
   for (const migration of listMigrations(world)) {
@@ -46,7 +48,7 @@ export async function checkFollowing(world: World): Promise<void> {
   }
 }
 
-/** In the end, the root has exactly the Releases of the newest commit, and each matches its cluster. */
+/** Checks the final state: exactly the applications of the newest commit have a Release, and each Release is InSync. */
 export function listUnconvergedFollowers(world: World): Violation[] {
   return listMigrations(world).flatMap(({ app, newest: { tags } }) => {
     const expected = Object.entries(tags).map(([name, tag]) => `${nameRelease(app, name)}=${tag} InSync`).sort();

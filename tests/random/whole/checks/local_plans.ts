@@ -1,15 +1,16 @@
-/** Compares `convoy plan --local` with what a commit to a followed repository changes. @module */
+/** Compares `convoy plan --local` with what a commit to an Argo CD or Flux repository changes. @module */
 import { LocalClone, toDocuments } from "../../../harness/fixtures/local_plans.ts";
 import type { App } from "../model/app.ts";
 import { buildConvert, buildFollowed, type Followed, FOLLOWED_NAMES, nameObject, usesFlux } from "../model/followed.ts";
 import type { World } from "../world.ts";
 
 /**
- * Checks that a local plan lists the changes from `before` to `after`. Other rules check that the cluster and the root
- * make those changes. Simulated time does not advance.
+ * Checks that a local plan lists the changes from the commit `before` to the commit `after`. `checks/following.ts`
+ * checks that the commit really has those effects. Simulated time does not advance.
  */
 export async function checkLocalPlan(world: World, app: App, before: Followed, after: Followed): Promise<void> {
-  // Skip a broken base: the root compares with the last commit that built, which a local plan does not know.
+  // Skip the check if `before` is broken. A running Convoy then stays at the last valid commit, which a local plan does
+  // not know.
   if (before.isBroken) return;
   await using clone = await LocalClone.open(buildFollowed(app, before));
   await clone.write(buildFollowed(app, after));
@@ -19,7 +20,7 @@ export async function checkLocalPlan(world: World, app: App, before: Followed, a
     const tags = diffs[diff ?? -1]?.text.match(/^[-+] {2}tag: .*/gm) ?? [];
     return origin?.object ? [[action, origin.object.name, ...tags].join(" ")] : [];
   });
-  // A broken commit changes nothing, and only has to fail.
+  // If `after` is broken, only the verdict `Failed` is checked, and not the listed changes.
   const planned = [verdict.replace("WithNotes", ""), ...after.isBroken ? [] : changes.sort()].join(", ");
   const expected = after.isBroken ? "Failed" : ["Passed", ...listChanges(app, before, after).sort()].join(", ");
   if (planned !== expected) {
@@ -33,7 +34,8 @@ function listChanges(app: App, before: Followed, after: Followed): string[] {
     const [from, to] = [before.tags[name], after.tags[name]];
     if (from === to) return [];
     const action = !from ? "Install" : to ? "Update" : "Uninstall";
-    // The Applications have no finalizer, so Argo CD leaves their objects.
+    // The plan shows no removed tag when an Argo CD Application is deleted. These Applications have no finalizer, so
+    // Argo CD leaves their objects on the cluster.
     const lost = to || usesFlux(app) ? from : undefined;
     return [action, nameObject(app, name), lost && `-  tag: ${lost}`, to && `+  tag: ${to}`].filter(Boolean).join(" ");
   });

@@ -1,4 +1,4 @@
-/** The report of every commit says what the clusters run now. @module */
+/** Checks that `convoy status --revision`, for any commit, agrees with what the clusters run now. @module */
 import type { CommitReport, Placement } from "../../../../shared/api/state/mod.ts";
 import type { Commit } from "../model/commit.ts";
 import { formatObjects } from "../model/expected.ts";
@@ -6,7 +6,10 @@ import type { ReleaseModel } from "../model/release.ts";
 import { CATCH_UP_MS, type World } from "../world.ts";
 import type { Claim } from "./claims.ts";
 
-/** Whether each state means that the cluster runs the commit. Unlisted states allow a mix of both versions. */
+/**
+ * For each state that `convoy status --revision` reports, whether the cluster must run the commit (true) or must not
+ * (false). In the other states, the cluster may have objects from both before and after the commit.
+ */
 const HAS_COMMIT: Partial<Record<Placement, boolean>> = {
   Deployed: true,
   Unchanged: true,
@@ -15,15 +18,15 @@ const HAS_COMMIT: Partial<Record<Placement, boolean>> = {
 };
 
 /**
- * Checks each commit's report against the clusters. Returns a claim for each Release that reports the newest commit as
- * `Deployed`, which also means that the commit's objects have been healthy.
+ * Checks `convoy status --revision` of each commit against the clusters. Returns a `Claim`, for the caller to verify,
+ * for each Release on which the newest commit is `Deployed`. It claims that the commit's objects have been healthy.
  */
 export async function checkPlacements(world: World): Promise<Claim[]> {
   const claims: Claim[] = [];
   for (const commit of world.platform.lagMs > 0 ? world.commits.slice(-1) : [...world.commits]) {
     const { code, out } = await world.run(["status", "--revision", commit.id, "-o", "json"]);
     const { applications = [] }: Partial<CommitReport> = code === 0 ? JSON.parse(out) : {};
-    // A renamed item gets a new Release, which the oracle does not follow.
+    // Skip renamed applications. Their ReleaseSet creates a new Release, which the test's model does not track.
     for (const release of commit.affected.filter(({ app }) => !app.isRenamed)) {
       const { state } = applications.find(({ name }) => name === release.app.name)?.clusters
         .find(({ names }) => names.includes(release.cluster)) ?? {};
@@ -47,13 +50,15 @@ function checkPlacement(world: World, release: ReleaseModel, commit: Commit, sta
     });
   if (state === "Unknown") report("this version has written all records");
   if (hasCommit === undefined) return;
-  // Objects that Convoy only observes, or that an earlier Release has left, are not its deployment.
+  // The cluster may have the commit's objects although this Release has not deployed them. Skip the check if the
+  // Release has been observe-only, or if a deleted Release has left its objects behind.
   if (!hasCommit && (release.hasOrphans || release.lastObservedStep >= commit.step)) return;
-  // A request that hangs delays the record of a rollout that has started.
+  // After an injected fault, a started rollout may still be reported as Waiting, because its status write can hang.
   if (state === "Waiting" && !world.isCalm(CATCH_UP_MS)) return;
   world.count("placements compared");
   const versions = world.listVersions(release.app).filter((one) => commit.isContainedIn(one, release) === hasCommit);
-  // An empty Render leaves the objects until their deletion is confirmed.
+  // Skip a version that removes all manifests of a ReleaseSet's application. The old objects stay on the cluster until
+  // a user confirms their deletion.
   if (versions.some(({ settings }) => settings.isRemoved && release.app.has("set"))) return;
   const isExplained = (name: string): boolean =>
     objects[name] === undefined || versions.some((one) => release.render(one)[name] === objects[name]);

@@ -30,7 +30,10 @@ export interface Prediction {
   start: number;
   /** The predictions of the same plan that no rollout has confirmed yet, if that plan is complete. */
   unconfirmed: Set<string> | undefined;
-  /** When the Release's status first showed the rollout. */
+  /**
+   * When the check first found the rollout finished with changes that differ from the plan's. The watches get `lagMs`
+   * from then to catch up.
+   */
   settledAt?: number;
 }
 
@@ -93,7 +96,8 @@ export async function recordPredictions(
     const release = findModel(world, name);
     const app = findApp(world, name);
     if (isUnchecked(report, app, name) || isRejected(planned) || app?.isRenamed) return false;
-    // Confirming an earlier removal deletes the child instead. The plan mentions this only in its holds.
+    // Drop the prediction if an earlier commit removes this Release, and that removal awaits a confirmation. Confirming
+    // it deletes the Release instead of making the planned change. The plan mentions this only in `holds`.
     if (app?.currentSettings.isRemoved && planned?.holds?.some((hold) => hold.includes(`removes Release ${name},`))) {
       return false;
     }
@@ -168,7 +172,7 @@ function checkPrediction(world: World, prediction: Prediction): boolean {
     if (!isSame) fail("unlisted", `has ${status?.renderRef} and {${observed}}, but the plan does not list it`);
     return isSame;
   }
-  // A plan names no Render that depends on Secret data or on a lookup.
+  // A plan omits `renderRef` if the manifests depend on Secret data or on Helm's `lookup`.
   const isPredictable = status !== undefined && !app?.has("secret") && !app?.lookups.has(app.head.value.own);
   if ((planned.renderRef || isPredictable) && planned.renderRef !== status?.renderRef) {
     fail("render", `has the Render ${status?.renderRef}, but the plan has ${planned.renderRef}`);
@@ -176,7 +180,8 @@ function checkPrediction(world: World, prediction: Prediction): boolean {
   if (!wasSettled) return false;
   const predicted = listPredicted(planned);
   if (predicted.join() !== observed.join()) {
-    // In real time, the watch of one kind can lag behind the status.
+    // Check again later, for up to `lagMs`. Without virtual time, the test's watches of the cluster can lag behind the
+    // Release's status.
     if (world.now - (prediction.settledAt ??= world.now) < world.platform.lagMs) return true;
     fail("consequences", `has {${observed}}, but the plan has {${predicted}}`);
   }

@@ -122,7 +122,8 @@ export function checkSetStatus(
     if (!image.startsWith("web:") || !isNew("running", image)) continue;
     const snapshots = world.listReleases(app).flatMap(({ snapshots }) => snapshots);
     if (snapshots.some(({ objects }) => objects["web"]?.split(" ")[0] === image)) continue;
-    // A Release that observes shows the live image, also if another client has set it.
+    // Accept an image that the test has set directly on the cluster, if a Release was observe-only. Such a Release
+    // reports the live image, regardless of who set it.
     const hasObservedDrift = world.listReleases(app).some(({ lastObservedStep, snapshots }) =>
       lastObservedStep >= 0 && snapshots.some(({ drifted }) => drifted.includes("web"))
     );

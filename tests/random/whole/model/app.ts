@@ -176,9 +176,12 @@ export interface Content {
   hasExtra: boolean;
   /** The replicas of a second Deployment, which only unmerged branches have. */
   load?: number;
-  /** The size of the claim in Gi. @default 1 */
+  /**
+   * The size of the application's PersistentVolumeClaim in Gi.
+   * @default 1
+   */
   size?: number;
-  /** Whether the object of the annex is in its second Release. */
+  /** The trait `annex` adds two Releases, and a ConfigMap that moves between them. True if it is in the second. */
   isMoved?: boolean;
   /** With `folders`, the defect of any of them. */
   defect?: Defect | undefined;

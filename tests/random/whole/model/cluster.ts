@@ -20,7 +20,7 @@ export class ClusterModel {
     return this.stages.at(-1)!.value;
   }
 
-  /** Returns the values that the Cluster's label `stage` has had since the end of this step of the script. */
+  /** Returns the values that the Cluster's label `stage` has had since the test script's step number `step` ended. */
   listStagesSince(step: number): string[] {
     const first = Math.max(0, this.stages.findLastIndex((entry) => entry.step <= step));
     return this.stages.slice(first).map(({ value }) => value);

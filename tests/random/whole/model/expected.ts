@@ -31,8 +31,8 @@ export const CRASHING = "bad-crash-8s";
 export const DEFECT_TAGS: Record<string, string> = { image: "broken", crash: CRASHING, relapse: "bad-crash-55s" };
 
 /**
- * The password has characters that Go's JSON encoder escapes. It must not contain an application's name, or that
- * application's claim would keep the Secret.
+ * Returns a database URL with characters that Go's JSON encoder escapes. It must not contain an application's name.
+ * Convoy would take that application for the database, and keep the Secret while its PersistentVolumeClaim exists.
  */
 export function formatPassword(token: string): string {
   return `postgres://u:${PASSWORD_CORE}${token}@db/x?y=1&z=2`;

@@ -1,4 +1,4 @@
-/** What the oracle knows about the switches of a followed repository. @module */
+/** The test's own record of a migration from Argo CD or Flux, against which Convoy's behavior is checked. @module */
 import { ArgoCd } from "../other_tools/argocd.ts";
 import { Flux } from "../other_tools/flux.ts";
 import type { OtherTool } from "../other_tools/other_tool.ts";
@@ -7,11 +7,11 @@ import type { App } from "./app.ts";
 import { FIRST_FOLLOWED, type Followed, usesFlux } from "./followed.ts";
 
 export class Migration {
-  /** The applications that a switch has ever stopped. */
+  /** The applications that `convoy switch` has, at any time, stopped Argo CD or Flux from deploying. */
   readonly switched = new Set<string>();
-  /** The applications whose last switch or return has failed. */
+  /** The applications whose last `convoy switch` or `convoy switch --back` has failed. */
   readonly interrupted = new Set<string>();
-  /** The applications that have left Git for a moment. */
+  /** The applications that the action `withdraw` has removed from Git and then restored. */
   readonly withdrawn = new Set<string>();
   /** The commit that the other tool was last told to deploy. */
   deployed: Followed | undefined;

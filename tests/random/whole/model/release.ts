@@ -139,7 +139,7 @@ export class ReleaseModel {
   lastRequestStep = 0;
   /** Whether a request allows an uninstall that may not have ended yet. */
   mayUninstall = false;
-  /** Whether a request allows the deletion of the Release. */
+  /** Whether a test action has asked for the Release's deletion, so that the Release may disappear. */
   isBeingDeleted = false;
   /** The monotonic time before which its set may not delete the Release. */
   deletableAt: number | undefined;

@@ -1,4 +1,8 @@
-/** The files of an application that commits declare in different ways below two parents, or remove. @module */
+/**
+ * Builds the Git files of one application in several layouts, called shapes. For example, it can be one ReleaseSet, two
+ * ReleaseSets, plain Releases, or absent. Each manifest is applied by one of two parent Releases.
+ * @module
+ */
 import { API_VERSION } from "../../../../shared/api/mod.ts";
 import type { App, Content } from "./app.ts";
 
@@ -29,7 +33,7 @@ export const SHAPES = {
 } satisfies Record<string, Declaration[]>;
 export type Shape = keyof typeof SHAPES;
 
-/** Returns the name of the application's ConfigMap, with which the names of its hub objects start. */
+/** Returns the name of the application's ConfigMap. It is also the name prefix of its Releases and ReleaseSets. */
 export function nameShaped({ name }: App): string {
   return `shaped-${name}`;
 }

@@ -1,4 +1,8 @@
-/** Imitates Argo CD, with a parent that ignores the fields of a stop. @module */
+/**
+ * Imitates Argo CD with an app of apps. The parent Application does not revert the fields that `convoy switch` changes
+ * to stop a child Application.
+ * @module
+ */
 import { type Application, APPLICATIONS } from "../../../../cli/switch/argocd/application.ts";
 import { NAMESPACES } from "../../../../shared/api/mod.ts";
 import { getField } from "../../../../shared/base/json_fields/mod.ts";

@@ -20,7 +20,10 @@ import { applyTag, type OtherTool, type ToolObject } from "./other_tool.ts";
 const SYSTEM = "flux-system";
 const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";
 const PARENT_MANAGER = "kustomize-controller";
-/** A constant is enough, because the revisions of the source and the parent are only compared with each other. */
+/**
+ * The revision in the status of the GitRepository and of the parent Kustomization. A constant is enough, because Convoy
+ * only compares the two with each other.
+ */
 const REVISION = "main";
 
 export class Flux implements OtherTool {
@@ -65,7 +68,10 @@ export class Flux implements OtherTool {
     }
   }
 
-  /** The parent takes over the fields of `kubectl`, so that its next apply removes those that Git lacks. */
+  /**
+   * Like kustomize-controller, takes ownership of the fields that `kubectl` has set on a HelmRelease. The parent
+   * Kustomization's next apply then removes those that are not in Git.
+   */
   async #adoptFields({ metadata }: KubeObject): Promise<void> {
     const entries = metadata.managedFields ?? [];
     const adopted = entries.filter(({ manager }) => manager?.startsWith("kubectl"));
@@ -125,7 +131,7 @@ export class Flux implements OtherTool {
   }
 }
 
-/** Whether the parent neither applies nor prunes the object. */
+/** Whether the parent Kustomization neither applies nor prunes the object. */
 function isDetached({ metadata }: KubeObject): boolean {
   return metadata.annotations?.["kustomize.toolkit.fluxcd.io/reconcile"] === "disabled";
 }

@@ -1,4 +1,4 @@
-/** The imitation of the tool that deploys a followed repository. It acts only when the test calls it. @module */
+/** The interface of the imitations of Argo CD and Flux. They act only when the test calls them. @module */
 import { CONFIG_MAPS } from "../../../../shared/api/mod.ts";
 import type { KubeClient, KubeObject } from "../../../../shared/kube/client/mod.ts";
 import type { Followed } from "../model/followed.ts";
@@ -8,20 +8,23 @@ export const TOOL_MANAGER = "other-tool";
 
 export interface ToolObject {
   object: KubeObject;
-  /** Whether the tool applies the application's objects. */
+  /** Whether the tool applies the manifests of `object`, which is an Application or a HelmRelease. */
   writes: boolean;
-  /** Whether it also gets the application's next commit. */
+  /** Whether `writes` is true and the tool also still updates `object` from Git, so that new commits are deployed. */
   deploys: boolean;
 }
 
 export interface OtherTool {
   readonly title: string;
   install(): Promise<void>;
-  /** Lets the parent apply and prune the applications of a commit. The objects of a removed one stay. */
+  /**
+   * Applies and prunes the commit's Applications or HelmReleases, as the parent Application or Kustomization would. The
+   * objects that a removed one has deployed stay on the cluster.
+   */
   fetch(commit: Followed): Promise<void>;
   /**
-   * Answers the requests of `convoy switch`, and applies the applications that are not stopped.
-   * @param newest the commit that a request to fetch finds
+   * Answers the refresh requests of `convoy switch`, and deploys each application that this command has not stopped.
+   * @param newest the commit that the tool finds if it is asked to fetch
    */
   reconcile(newest: Followed): Promise<void>;
   read(name: string): Promise<ToolObject | undefined>;

@@ -36,16 +36,17 @@ export interface Action {
   /** The permission that the action needs. It also determines the path and method of the request. */
   access: Access & { verb: keyof typeof METHODS };
   style?: "primary" | "danger";
-  /** The Release that the action changes. It is used to name the versions that the server's messages mention. */
+  /** The Release that the action changes. With it, the dialog shows hashes in the server's messages as versions. */
   release?: Release;
   /** The state that the preview depends on. If it changes, the user has to review the action again. */
   basis: unknown;
   /**
-   * The pins that a rollback replaces. If they change while the dialog is open, the dialog does not offer to review the
-   * action again. The rollback would otherwise go back past the version that another user has just chosen.
+   * For a rollback, the current pins as JSON. If they change while the dialog is open, another user has probably just
+   * rolled back. The dialog then omits its button to review the updated action, because a second rollback would go back
+   * one version further.
    */
   pins?: string;
-  /** Whether the user can confirm the action without waiting for the server's preview, as is needed in an incident. */
+  /** Whether the user can confirm before the server's preview has loaded. Set it for actions needed in an incident. */
   isUrgent?: boolean;
   hasReason?: boolean | "required";
   preview(form: Form): Preview;
@@ -191,8 +192,8 @@ function send(
 }
 
 /**
- * Returns the form for a dry run, with a placeholder for each reason. Reasons do not change the preview, and the server
- * must not reject the dry run for lack of a reason that the user has yet to type.
+ * Returns the form to send in a dry run, with a placeholder in each text field that asks the user for a reason. The
+ * text does not affect the preview, but the server would reject the dry run while a required reason is still empty.
  */
 function withoutReasons(form: Form): Form {
   return { ...form, reason: "preview", ...form[OVERRIDE_FREEZE] && { [OVERRIDE_FREEZE]: "preview" } };

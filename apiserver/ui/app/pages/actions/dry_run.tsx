@@ -17,7 +17,8 @@ interface DryRun {
 }
 
 /**
- * How often the dry run is repeated. Its result also depends on objects that the page does not watch, such as Clusters.
+ * The interval at which an open dialog repeats its dry run. Polling is needed because the result also depends on
+ * objects that the page does not watch, such as Clusters.
  */
 const REFRESH_MS = 10_000;
 /** The timeout of a dry run. It is longer than the server's own time limit for a preview. */

@@ -48,7 +48,7 @@ export function releaseActions(release: Release): Action[] {
     .map((action) => forRelease(action, release));
 }
 
-/** Returns a rollback action for each Render that the Release can return to, keyed by the Render's name. */
+/** Returns a rollback action for each earlier version that the Release can return to, keyed by its `renderRef`. */
 export function historyActions(release: Release): Map<string, Action> {
   const { metadata, spec, status } = release;
   if (metadata.deletionTimestamp || spec.observeOnly) return new Map();

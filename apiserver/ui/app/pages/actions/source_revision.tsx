@@ -18,7 +18,8 @@ export function SourceRevision({ release }: { release: Release }): JSX.Element {
   const revision = (data?.status?.artifact ?? data?.status?.artifacts?.[0])?.revision;
   const next = status?.next;
   const render = next ?? activeRender(status);
-  // A commit that changes no object leaves the applied Render as it is, but becomes the Release's revision.
+  // If no version is pending, compare the source with `status.source.revision` instead of the revision of the applied
+  // manifests. A commit that changes no manifest advances only the former, and must not look like an undeployed change.
   const previewed = !next && render?.renderRef === status?.renderRef && status?.source?.revision || render?.revision;
   const source = locateVersions(release);
   return (

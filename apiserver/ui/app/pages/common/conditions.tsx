@@ -52,7 +52,10 @@ export function ConditionBadge({ condition }: { condition: Condition | undefined
   return <Badge tone={toneOf(condition)} title={title}>{formatReason(condition?.reason ?? "Unknown")}</Badge>;
 }
 
-/** Shows a condition's reason. `stale` is the cause from `useStale`, which takes precedence over the stored result. */
+/**
+ * Shows a condition's reason as a badge.
+ * @param stale why the condition is stale, from `useStale`. If it is set, the badge reads "Stale, was REASON".
+ */
 export function SignalBadge(
   { type, condition, stale }: { type: string; condition: SignalCondition | undefined; stale?: string | undefined },
 ): JSX.Element {
@@ -65,12 +68,18 @@ export function SignalBadge(
   );
 }
 
-/** Returns why the status of Clusters and sources is stale if the controller manager has stopped, or else undefined. */
+/**
+ * Returns a message if the controller manager has stopped, which makes the status of Clusters and sources stale.
+ * Returns undefined while it runs.
+ */
 export function useStopped(namespace: string): string | undefined {
   return useStale(namespace).Applied;
 }
 
-/** Shows the condition of a Cluster or a source, or "Stale" if it describes an earlier spec or Convoy has stopped. */
+/**
+ * Shows a condition of a Cluster or a source as a badge. The badge reads "Stale" if the condition was computed for an
+ * earlier generation of the object, or if `stopped` says that the controller manager has stopped.
+ */
 export function ResultBadge(
   { object, type, stopped }: { object: WithConditions; type: string; stopped: string | undefined },
 ): JSX.Element {

@@ -66,7 +66,7 @@ export function parseDiff(text: string): Diff {
 
 function toItem({ oldFileName, newFileName, hunks }: StructuredPatch): DiffItem {
   const change = oldFileName === NO_FILE ? "Added" : newFileName === NO_FILE ? "Removed" : "Changed";
-  // The name of a file is KIND.GROUP/NAMESPACE/NAME, without the parts that are empty.
+  // The diff has one "file" per object, named KIND.GROUP/NAMESPACE/NAME. An empty group or namespace is left out.
   const [type = "", ...path] = (change === "Added" ? newFileName : oldFileName)!.split("/");
   const [kind = "", ...group] = type.split(".");
   return {

@@ -1,10 +1,10 @@
-/** The state of the diff viewer: what the user has chosen, how much room there is, and what is in sight. @module */
+/** Hooks for the diff viewer, which track the user's settings, the available width and the visible elements. @module */
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { navigate, useLocation, withQuery } from "../../router.ts";
 
 const CHOICES = ["search", "change", "layout", "open", "toggled", "full"] as const;
-/** Below this width in pixels, two columns wrap most lines. */
+/** The minimum width in pixels for a side-by-side diff. In less space, most of its lines would wrap. */
 const MIN_SPLIT_WIDTH = 720;
 
 /** The user's settings of the diff viewer. An empty string selects a setting's default. */

@@ -13,7 +13,7 @@ const CLASSES: Partial<Record<string, string>> = { "+": "added", "-": "removed" 
 interface DiffLinesProps {
   hunks: readonly Hunk[];
   isSplit: boolean;
-  /** The names of the old and the new side, if "before" and "after" do not describe them. */
+  /** The headings of the old and the new text, such as "Desired" and "Live". By default, there are none. */
   sides?: readonly [string, string] | undefined;
   /** Whether the first rows are rendered before they are in sight. */
   isEager: boolean;

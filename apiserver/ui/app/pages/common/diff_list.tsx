@@ -22,7 +22,7 @@ const CHANGES = {
 } as const satisfies Record<string, [string, Tone]>;
 
 export interface DiffItem {
-  /** Such as `Deployment shop/web`. */
+  /** The object's kind and name, such as `Deployment shop/web`. */
   title: string;
   change: keyof typeof CHANGES;
   hunks: readonly Hunk[];
@@ -33,9 +33,9 @@ export interface DiffItem {
   messages?: string[];
   /** Extra text that the search matches, such as the names of clusters for which `scope` gives only a count. */
   keywords?: string;
-  /** Appears above the lines. */
+  /** Extra content to show above the object's changed lines. */
   details?: ComponentChildren;
-  /** Links to what `scope` names. */
+  /** Link elements that lead to the applications or clusters in `scope`. */
   links?: ComponentChildren;
 }
 
@@ -74,8 +74,8 @@ export function DiffList({ items, choices, sides }: DiffListProps): JSX.Element 
   const scope = scopes.size === 1 ? items[0]!.scope : undefined;
   const isLong = items.length > MAX_OPEN || countLines(items.flatMap(({ hunks }) => hunks)) > ROWS_PER_CHUNK;
   const total = formatCount(countObjects(items), "object");
-  // `toggled` lists the objects that differ from the default of open or collapsed. That default depends on the number
-  // of matches, so a new filter resets the list.
+  // Clear `toggled` when the filter changes. It lists the objects that the user has opened or collapsed against the
+  // default, and the default can flip with a new filter, because it depends on the number of matches.
   const filter = (changes: { search?: string; change?: string }): void => choose({ ...changes, toggled: "" });
 
   function showItem(item: typeof shown[number], position: number): JSX.Element {

@@ -7,7 +7,10 @@ export interface Hunk {
   /** The line numbers at which the hunk starts on the old and the new side. */
   oldStart: number;
   newStart: number;
-  /** The path of a field. It is set on the first hunk of that field's value. */
+  /**
+   * Set if the diff compares single fields instead of a whole manifest: the path of the field whose value starts with
+   * this hunk. Further hunks of the same value leave it unset.
+   */
   field?: string;
 }
 
@@ -20,7 +23,13 @@ export interface Line {
   counterpart?: string | undefined;
 }
 
-/** A unified row has one line. A side-by-side row has two, of which one can be missing. */
+/**
+ * A row of the diff table, which is one of these:
+ * - `field`: a heading with the path of a field.
+ * - `folded`: a placeholder for this many unchanged lines.
+ * - `isUnmatched`: a placeholder for lines that the search hides.
+ * - `lines`: one line in the unified layout. Side by side, the old and the new line, of which one can be missing.
+ */
 export type Row = { field: string } | { folded: number } | { isUnmatched: true } | { lines: (Line | undefined)[] };
 
 /** The longest line that is compared word by word, which takes quadratic time. */
@@ -77,7 +86,10 @@ export function countLines(hunks: readonly Hunk[], sign?: string): number {
   return hunks.reduce((sum, { lines }) => sum + (sign ? lines.filter((line) => line[0] === sign) : lines).length, 0);
 }
 
-/** Splits a line into parts that are alternately unchanged and changed. A line that is all new is one part. */
+/**
+ * Splits a line for highlighting. Parts at even indexes are unchanged, and parts at odd indexes are changed. A line
+ * that has no counterpart, or shares no word with it, is returned as a single part.
+ */
 export function splitWords({ sign, text, counterpart }: Line): string[] {
   if (counterpart === undefined) return [text];
   const [before, after] = sign === "-" ? [text, counterpart] : [counterpart, text];

@@ -10,12 +10,12 @@ export function abbreviateRevision(revision: string): string {
 
 export { shortenCommits };
 
-/** The length to which a list cuts the cause of a problem. It has room for the address of an image. */
+/** The maximum length of a problem's message in a list. It is long enough for a message with a full image reference. */
 export const MAX_CAUSE_LENGTH = 360;
 
 /**
- * Returns the commit of a revision or of a bare hash.
- * @param isGit whether the source is a GitRepository. Otherwise, a SHA-256 hash is the digest of an artifact.
+ * Returns the commit hash in a revision such as `main@sha1:HASH` or a bare `HASH`, or undefined if it has none.
+ * @param isGit whether the source is a GitRepository. If not, a `sha256:` hash is an artifact's digest, not a commit.
  */
 export function parseVersionCommit(revision: string, isGit = false): string | undefined {
   const [, algorithm, hash] = /^(?:(?:.*@)?(sha\d+):)?([0-9a-f]{7,})$/.exec(revision) ?? [];
@@ -23,8 +23,8 @@ export function parseVersionCommit(revision: string, isGit = false): string | un
 }
 
 /**
- * Returns the short commit, or the version of a chart, an artifact or an image. A tag that is not a version number,
- * such as `latest`, is followed by its short digest.
+ * Shortens a revision for display. A Git revision becomes a hash of seven characters, and a chart, an OCI artifact or
+ * an image becomes its version. A tag that is not a version number keeps a short digest, as in `latest@3f9a1c0`.
  */
 export function formatVersion(revision: string): string {
   const commit = parseVersionCommit(revision);
@@ -74,7 +74,10 @@ export function formatLocalTime(at: string): string {
   });
 }
 
-/** Rewords a message for the UI, and shortens its commits to seven characters, as elsewhere in the UI. */
+/**
+ * Replaces CLI phrases in a controller's message with those of the UI, and cuts commit hashes to seven characters.
+ * @param keepsDigests whether to leave the digests of images and charts at full length, instead of cutting them too
+ */
 export function shortenHashes(text: string, keepsDigests = false): string {
   const short = splitAtReferences(text).map((part, index) =>
     index % 2 === 1 && parseVersionCommit(part)?.slice(0, 7) || part

@@ -17,7 +17,7 @@ export interface ObjectListProps<T> {
   resourceOf(object: T): Resource;
   /** The columns after the name and namespace. */
   columns: Column<T>[];
-  /** The states that the object's row shows, for the filter. */
+  /** Returns the states that the object's row shows. The drop-down that filters by state offers and matches these. */
   statesOf?(object: T): string[];
   clustersOf?(object: T): string[];
   /** Lower ranks come first. By default, the worst condition decides. */
@@ -26,7 +26,10 @@ export interface ObjectListProps<T> {
   stepOf?(object: T): number;
   /** Further text that the search matches. */
   keywordsOf?(object: T): string;
-  /** Whether rows grow to fit their text, unless there are too many to draw them all. */
+  /**
+   * Whether long text wraps and makes its row taller. This is ignored above {@link MAX_WRAPPED_ROWS} rows, where the
+   * table uses virtual scrolling, which needs a fixed row height.
+   */
   wraps?: boolean;
   /** Explains an empty list. */
   children: ComponentChildren;

@@ -54,8 +54,9 @@ const PHRASES: [RegExp, string][] = [
 ];
 
 /**
- * Matches a revision or a Render's name. The capture group makes `split` keep it. A Render's name after `--revision` is
- * not matched, because the command needs it unchanged.
+ * Matches a revision (`main@sha1:HASH`) or the name of a Render object (`sha256-HASH`), which the UI shows in a shorter
+ * form. The capture group makes `split` keep the match. A Render's name after `--revision` is not matched, so that the
+ * user can still copy and run the suggested command.
  */
 const REFERENCE = /((?:\b[\w./+-]{1,255}@)?\bsha\d+:[0-9a-f]+|(?<!--revision )\bsha256-[0-9a-f]+)/;
 
@@ -64,7 +65,7 @@ export function splitAtReferences(text: string): string[] {
   return reword(text).split(REFERENCE);
 }
 
-/** Replaces each ID of a set's revision for which `rename` returns a name. */
+/** Replaces each ID of a ReleaseSet revision (12 hex digits) with `rename(id)`, unless that returns undefined. */
 export function renameRevisions(text: string, rename: (id: string) => string | undefined): string {
   return text.replace(/\b(?:[Rr]evision )?([0-9a-f]{12})\b/g, (match, id) => rename(id) ?? match);
 }

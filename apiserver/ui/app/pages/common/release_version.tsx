@@ -1,4 +1,7 @@
-/** Shows the versions of a Release, by themselves and within its messages. @module */
+/**
+ * Shows which commit or chart version a Release deploys, and links the versions that its status messages mention.
+ * @module
+ */
 import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { findVersion, type NamedVersion, type RenderKey } from "../../../../../shared/api/state/mod.ts";
@@ -23,7 +26,10 @@ export function ValuesVersion({ release, revision }: { release: Release; revisio
   return <Version revision={revision} namespace={namespace} repository={repository} />;
 }
 
-/** Shows a message like `Message`, but turns the Release's own revisions and Renders into links to their versions. */
+/**
+ * Shows a status message like `Message` does. If the text mentions one of this Release's revisions, or the name of one
+ * of its Renders (stored snapshots of its rendered manifests), that mention is shown as a `Version`, with its links.
+ */
 export function ReleaseMessage(
   { release, text = "", keepsDigests = false }: {
     release: Release | undefined;

@@ -1,4 +1,8 @@
-/** Describes the Renders of a Release in plain text, for places that cannot contain a link. @module */
+/**
+ * Describes a Release's Renders (stored snapshots of its rendered manifests) in plain text, for places that cannot
+ * contain a link.
+ * @module
+ */
 import { activeRender } from "../../../../../shared/api/browser/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { findVersion, type RenderKey } from "../../../../../shared/api/state/mod.ts";
@@ -9,8 +13,9 @@ export function formatReleaseVersion({ spec }: Release, revision: string): strin
 }
 
 /**
- * Returns a Render's version and commit subject as plain text. With `asOption`, it adds the time and "(current)" or
- * "(pending)", which tell the options of a list apart.
+ * Returns the version and the commit subject of a Render, as plain text.
+ * @param asOption adds the Render's time, and "(current)" or "(pending)" where that applies, so that a user can tell
+ * similar Renders apart in a drop-down list
  */
 export function describeRender(release: Release, render: RenderKey, asOption = false): string {
   const { status } = release;

@@ -62,7 +62,7 @@ const MAX_IMAGES = 100;
 
 interface ReportProps {
   report: PlanReport;
-  /** The namespace and the GitRepository that the links to the report's commits use. */
+  /** The namespace and the GitRepository that are passed to `Version`, which links to each commit of the report. */
   origin: Pick<VersionProps, "namespace" | "repository">;
   /** Whether the report is the page's main content. The diff viewer's filters and layout are then kept in the URL. */
   isPage?: boolean;
@@ -119,8 +119,8 @@ export function Report({ report, origin, isPage = false }: ReportProps): JSX.Ele
 }
 
 /**
- * Returns the summary of a report. Even the short form names every image and every rejected or destroyed object, which
- * `summarizePlan` may only count.
+ * Returns the summary of a plan's report, which is shortened unless `isFull` is set. The `URGENT` sections and the
+ * section on images are always complete, although `summarizePlan` may shorten them to a count of objects.
  */
 function summarize(report: PlanReport, isFull: boolean): PlanSummary & { isShortened: boolean } {
   const complete = summarizePlan(report, { isFull: true });

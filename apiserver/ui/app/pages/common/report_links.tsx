@@ -9,8 +9,8 @@ import { formatObject } from "./format.ts";
 const LINKED = [RELEASES, RELEASE_SETS, CLUSTERS, GIT_REPOSITORIES];
 
 /**
- * Links to the Releases or other objects that a summary entry or a diff concerns. A Release that the change creates
- * gets no link, because it has no page yet.
+ * Shows a link to each of `subjects`, which are the Releases or other objects that one entry of a plan's report is
+ * about. A Release that the planned change would create gets no link, because it has no page yet.
  */
 export function SubjectLinks({ subjects, releases }: Pick<SummaryEntry, "subjects" | "releases">): JSX.Element {
   const added = new Set(releases.filter(({ action }) => action === "Install").map(formatObject));

@@ -10,7 +10,7 @@ import { Paged, SubjectLinks } from "./report_links.tsx";
 
 export interface ReportObjects {
   items: DiffItem[];
-  /** Notes about the changes of version labels, which the diffs omit. */
+  /** Notes that say which changes the diffs omit because they only update a label that holds a version number. */
   labels: string[];
   truncations: string[];
   valuesHidden: boolean;

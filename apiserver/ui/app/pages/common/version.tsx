@@ -14,7 +14,7 @@ import type { ObjectKey } from "./layout.tsx";
 export interface VersionProps {
   /** A source's revision, such as `main@sha1:…` or `1.2.0@sha256:…`, or the hash of a commit. */
   revision: string | undefined;
-  /** The namespace of the application. The commit's page searches this namespace first. */
+  /** The application's namespace. The link opens the commit's page, which looks for the commit there first. */
   namespace: string | undefined;
   /** The GitRepository of the commit. Without it, there is no link to the Git host. */
   repository?: ObjectKey | undefined;
@@ -56,7 +56,10 @@ export function Version({ revision, namespace, repository, subject, author }: Ve
   );
 }
 
-/** Returns where a Release's versions come from, as in `<Version {...locateVersions(release)} revision={…} />`. */
+/**
+ * Returns the props `namespace` and `repository` that `Version` needs to link to a Release's commits. Use it as in
+ * `<Version {...locateVersions(release)} revision={…} />`.
+ */
 export function locateVersions(
   { metadata: { namespace = "" }, spec: { source } }: Release,
 ): Pick<VersionProps, "namespace" | "repository"> {
@@ -82,7 +85,7 @@ export function useCommitUrl(repository: ObjectKey | undefined, commit: string |
 type RepositorySpec = GitRepository["spec"] | undefined;
 
 const CACHE_MS = 60_000;
-/** Caches the request for each GitRepository, so that all of its versions share one request. */
+/** The cached GET request for each GitRepository, by API path, so that links to its commits share one request. */
 const repositories = new Map<string, Promise<RepositorySpec>>();
 session.subscribe(() => repositories.clear());
 

@@ -55,7 +55,8 @@ function Details({ plan }: { plan: Plan }): JSX.Element {
   const repository = useObject<GitRepository>(GIT_REPOSITORIES, source.namespace, source.name).data;
   const [attempt, setAttempt] = useState(0);
   const report = useGet<PlanReport>(status?.result && apiPath(PLANS, namespace, name, "diff"), attempt);
-  // The server discards the local files of a finished plan, so such a plan cannot be repeated from this page.
+  // `spec.files` lists files that were uploaded from the user's machine. The server discards their content when the
+  // Plan finishes, so this page cannot repeat a Plan that has such files.
   const hasFiles = !!spec.files?.length;
   const origin = { namespace, repository: source };
   const subtitle = (

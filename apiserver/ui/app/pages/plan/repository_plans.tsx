@@ -101,7 +101,7 @@ export function planAction({ namespace, name }: ObjectKey): Action {
   };
 }
 
-/** Creates a Plan for the same change, and opens its page. */
+/** Returns the action "Plan again", which creates a Plan for the same Git ref as `plan` and opens its page. */
 export function planAgainAction(plan: Plan): Action {
   const { metadata: { namespace = "", uid }, spec: { source, ref, exclude, pullRequest } } = plan;
   return {

@@ -17,7 +17,7 @@ export interface Card {
   node?: TreeNode;
   /** The objects of a group. */
   members?: TreeNode[];
-  /** Whether the card has a line for drift and restarts. */
+  /** Whether the card has an extra line of text, which shows the object's drift and its number of restarts. */
   hasNotes?: boolean;
   restarts?: number;
   cause?: string;
@@ -43,13 +43,16 @@ const ROW_GAP = 10;
 const BASE_HEIGHT = 36;
 const LINE_HEIGHT = 17;
 const NOTES_HEIGHT = 24;
-/** Each of these patterns matches the text that fits on one line. The browser breaks lines at a hyphen or a space. */
+/**
+ * These patterns estimate where the browser wraps a card's name and its cause. Each match is one line of text: up to 29
+ * characters of a name, broken after a hyphen, or up to 34 characters of a cause, broken at a space.
+ */
 const NAME_LINE = /.{1,29}(?:$|(?<=-))|.{29}/gs;
 const CAUSE_LINE = /.{1,34}(?:$|\s)|.{34}/gs;
 
 /**
- * The most healthy siblings of one kind that get their own cards. More become a group. The limits are high enough that
- * a small application still shows its workloads and Pods.
+ * How many healthy objects of one kind, under the same parent, are shown as separate cards. If there are more, they are
+ * folded into one group card. The limits are high enough that a small application still shows its workloads and Pods.
  */
 const MAX_UNGROUPED = { workloads: 8, pods: 4, others: 2 };
 
@@ -107,8 +110,8 @@ export function buildGraph(
 }
 
 /**
- * Returns the key by which a healthy object is grouped, or undefined for any other object. Objects with the same key
- * have the same kind and status, so that one badge describes the whole group.
+ * Returns the key that decides which group card an object can be folded into, or undefined if the object is not
+ * healthy. The key consists of the kind and the status, so that one status badge is true of all members of a group.
  */
 function findGroup({ key, severity, application, entry, hook, live }: TreeNode): string | undefined {
   const state = application
@@ -141,8 +144,9 @@ export function measureCard(card: Card): number {
 }
 
 /**
- * Positions the cards. Each gets a horizontal band that is high enough for its children, and sits at the top of it. The
- * path from the Release to the worst problem is then a straight line, and a card stays in place when it unfolds.
+ * Positions the cards, with each card's children in the column to its right. A card is level with its first child, and
+ * its next sibling starts below all of its descendants. As a result, a card stays in place when the user unfolds it.
+ * The cards from the Release to the worst problem also form a straight line, because that problem sorts first.
  */
 function placeCards(release: Card): Graph {
   const root = hierarchy(release).eachAfter((card) => {

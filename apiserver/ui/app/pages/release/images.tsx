@@ -5,7 +5,10 @@ import { abbreviateRevision, formatCount } from "../common/format.ts";
 
 const MAX_UNFOLDED = 4;
 
-/** Lists a version's images or chart. During a rollout, those that change come first, in the form `old → new`. */
+/**
+ * Lists the container images or the chart that a Release runs. During a rollout, the entries that the rollout changes
+ * come first, in the form `old → new`.
+ */
 export function VersionItems({ change: { running, rollout } }: { change: VersionChange }): JSX.Element {
   const isCount = (item: string): boolean => item.startsWith("+");
   const next = rollout?.items ?? running;

@@ -51,14 +51,15 @@ export function ChangedBy({ entry }: { entry: InventoryEntry }): JSX.Element {
   );
 }
 
-/** Returns the hunks of each field. Without values, a field has only its path. */
+/** Returns the diff hunks of each differing field. If the server sent no values for a field, its hunk has no lines. */
 function toHunks({ fields = [] }: LiveDifference): Hunk[] {
   const format = (value: JsonValue | undefined): string => value === undefined ? "" : toYaml(value);
   const prefix = (sign: string, text: string): string[] => text.split("\n").slice(0, -1).map((line) => sign + line);
   return fields.flatMap(({ path: field, from, to }) => {
     const [desired, live] = [format(from), format(to)];
     const [first, ...rest] = structuredPatch("", "", desired, live, "", "", PATCH_OPTIONS)?.hunks ?? [];
-    // Masked values can look equal and produce no hunk. In that case, show both values in full.
+    // The desired and the live value can look equal if the server has masked them as confidential. The diff then has no
+    // hunk, so show the whole desired value as removed and the whole live value as added.
     const whole = { oldStart: 1, newStart: 1, lines: [...prefix("-", desired), ...prefix("+", live)] };
     return [{ ...first ?? whole, field }, ...rest];
   });

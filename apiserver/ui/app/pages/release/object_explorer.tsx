@@ -69,7 +69,8 @@ export function ObjectExplorer(
   useLayoutEffect(() => {
     if (selected !== WORST_PROBLEM) return;
     const worst = findWorstProblem(tree);
-    // If no object has a problem, go to the overview, whose conditions show the cause.
+    // The URL asks for the object with the worst problem. If no object has a problem, open the Release's overview tab
+    // instead, where the Release's conditions explain what is wrong.
     navigate(worst ? selectionHref(worst.key) : withQuery({ tab: "", object: "" }), { replace: true });
   }, [selected]);
   if (tree.nodes.size === 0) {

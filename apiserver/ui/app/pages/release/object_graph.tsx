@@ -1,4 +1,8 @@
-/** Draws the objects from a Release to its Pods. Only the cards and edges in the viewport are rendered. @module */
+/**
+ * Draws a Release, its objects and the objects that those own, such as ReplicaSets and Pods, as a graph. Only the cards
+ * and edges in the viewport are rendered.
+ * @module
+ */
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useViewport } from "../../components/mod.ts";
@@ -21,7 +25,8 @@ const toElementId = ({ data }: PlacedCard): string => `card-${encodeURIComponent
 
 export function ObjectGraph({ tree, expanded, selected, context, onExpand }: TreeProps): JSX.Element {
   const [ref, viewport] = useViewport();
-  // A group stays unfolded after the selection has left it, so that cards do not move under the pointer.
+  // Selecting an object unfolds the group card that contains it. Remember every object that was ever selected, so that
+  // the group stays unfolded when the user selects another object. Otherwise, cards would move under the pointer.
   const revealed = useRef(new Set<string>()).current.add(selected);
   const { cards, width, height } = useMemo(
     () => buildGraph(context.release, tree, expanded, revealed),
@@ -144,8 +149,9 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
 }
 
 /**
- * Draws the visible edges. Each starts where the edge to the sibling above it branches off, so an edge that comes into
- * view does not repaint the others.
+ * Draws the lines from parents to children that are in the viewport. The line to a child does not start at the parent,
+ * but continues from the line to the previous sibling. The lines therefore hardly overlap, and the browser need not
+ * repaint the others when one scrolls into view.
  */
 function Edges({ cards, top, bottom }: { cards: PlacedCard[]; top: number; bottom: number }): JSX.Element {
   const edges = cards.flatMap(({ x0, x1, children = [] }) =>
@@ -159,7 +165,10 @@ function Edges({ cards, top, bottom }: { cards: PlacedCard[]; top: number; botto
   return <svg class="graph-edges" aria-hidden="true">{edges.reverse()}</svg>;
 }
 
-/** Returns the path that leads to a card. The first child is level with its parent. */
+/**
+ * Returns the SVG path data of the line that leads to a card. `above` is the card's previous sibling. A first child has
+ * none and is level with its parent, so its line is straight.
+ */
 function traceEdge({ parent, x0, y0: right }: PlacedCard, above: PlacedCard | undefined): string {
   const [left, middle, r] = [right - COLUMN_GAP, right - COLUMN_GAP / 2, EDGE_RADIUS];
   const to = x0 + EDGE_OFFSET;

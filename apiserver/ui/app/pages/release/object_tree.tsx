@@ -1,4 +1,8 @@
-/** Shows the objects from a Release to its Pods as a table. Only the rows in the viewport are rendered. @module */
+/**
+ * Shows a Release's objects and the objects that those own, such as ReplicaSets and Pods, as a table. Only the rows in
+ * the viewport are rendered.
+ * @module
+ */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { useViewport, visibleRange } from "../../components/mod.ts";

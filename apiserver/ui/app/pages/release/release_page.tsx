@@ -127,7 +127,10 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
   );
 }
 
-/** Names the version of the latest rollout, or the one with which an observed cluster is compared. */
+/**
+ * Shows the version of the Release's latest rollout. If the Release only observes an application that another tool
+ * deploys, it shows the version in Git with which Convoy compares the cluster.
+ */
 function CurrentVersion({ release }: { release: Release }): JSX.Element | null {
   const { status } = release;
   const render = status?.observedSince ? status.next : activeRender(status);

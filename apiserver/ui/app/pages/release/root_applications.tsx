@@ -1,6 +1,7 @@
 /**
- * Shows the applications of a following root, which is a Release that converts an Argo CD or Flux repository. The
- * root's own conditions do not reflect their state.
+ * Shows the applications of a "following root". That is a Release that follows an Argo CD or Flux repository, and
+ * creates one child Release for each application in it. The children are shown because the root's own conditions do not
+ * say whether they are healthy.
  * @module
  */
 import type { JSX } from "preact";
@@ -24,7 +25,10 @@ export interface RootApplications extends Loaded<FleetRelease[]> {
   byName: ReadonlyMap<string, FleetRelease>;
 }
 
-/** Watches the applications of a following root, most urgent first. If `root` is not one, it sends no request. */
+/**
+ * Watches the child Releases of `root`, and returns them with the most urgent state first. It sends no request unless
+ * `root` follows an Argo CD or Flux repository (`spec.render.convert`).
+ */
 export function useRootApplications(namespace: string, root: Release | undefined): RootApplications {
   const selector = root?.spec.render.convert && formatSelector(root);
   const list = useFleetReleases(namespace, useStale(namespace), selector ?? "", !selector);

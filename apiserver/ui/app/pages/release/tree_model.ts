@@ -20,8 +20,8 @@ export interface TreeNode {
   hook?: HookRecord;
   live?: LiveNode;
   /**
-   * The application's state, if this node is a Release of a following root. The root itself reports only that it has
-   * applied that Release.
+   * Set if this node is a Release that was converted from an Argo CD or Flux application. It holds that Release's own
+   * state, because the parent Release that converts the repository reports only that it has applied the Release.
    */
   application?: FleetRelease;
   parent?: TreeNode;
@@ -67,7 +67,7 @@ export function selectionHref(key: LiveKey | undefined, view = ""): string {
 
 /**
  * Builds the tree of a Release's objects from its inventory, its hooks and the live objects.
- * @param applications the Releases of a following root, by name
+ * @param applications the Release's child Releases by name, if it follows an Argo CD or Flux repository
  */
 export function buildObjectTree(
   { entries, hooks }: Inventory,
@@ -159,7 +159,7 @@ export interface TreeFilter {
 
 export interface FilteredTree {
   roots: TreeNode[];
-  /** Each matching node, with its matching children. */
+  /** Maps each node that passes the filter to those of its children that pass it too. */
   matches: Map<TreeNode, TreeNode[]>;
   isSearch: boolean;
 }

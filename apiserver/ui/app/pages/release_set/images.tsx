@@ -5,8 +5,9 @@ import { MAX_STEP_VERSIONS, type VersionChange } from "../../../../../shared/api
 const SHOWN = 2;
 
 /**
- * Lists the images and the chart that run, followed by those of a rollout.
- * @param omitted the number of running items that the status does not record, if it is known
+ * Lists the images and the chart that a step runs now. If `rollout` is set, a second list has those that the rollout
+ * deploys.
+ * @param omitted how many running images are missing from `running` because the status does not record them all
  */
 export function Images({ running, rollout, omitted }: VersionChange & { omitted?: number | undefined }): JSX.Element {
   return (

@@ -35,9 +35,11 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
     const rollback = planRollback(set, step, now);
     if (typeof rollback === "string") return [];
     const named = rollBack(set, step, rollback, now);
-    // Omit the revision from the request, because only then does the server check that there is something to undo. But
-    // name the revision if a change has stopped in an earlier step. The check would then refuse this step's rollback,
-    // although the dialog has shown the user its target.
+    // Normally, omit the target revision from the request. Only then does the server run a safety check: it refuses the
+    // rollback if the newest change never reached the step's clusters and those are healthy.
+    // The exception is a newest change that got stuck in an earlier step, for example because it failed in staging.
+    // Send the revision in that case, to bypass the check. The check would refuse to roll back this step, although the
+    // user has seen the target revision in the dialog and confirmed it.
     const stopped = step === undefined ? undefined : findStoppedChange(set, step);
     const action = stopped && stopped.step !== step
       ? named

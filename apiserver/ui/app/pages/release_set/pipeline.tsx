@@ -20,7 +20,8 @@ export interface PipelineProps {
 }
 
 export function Pipeline({ set, actions, releases }: PipelineProps): JSX.Element {
-  // Without access to the Clusters, a freeze shows only in the message of a step that waits for it.
+  // The Clusters are read to show their freezes (periods without deployments). If the user may not list Clusters, the
+  // list stays empty, and a freeze is visible only in the status message of a step that it blocks.
   const { data = [] } = useList<Cluster>(CLUSTERS, {
     namespace: set.spec.clusters.namespace ?? set.metadata.namespace,
   });
@@ -28,8 +29,8 @@ export function Pipeline({ set, actions, releases }: PipelineProps): JSX.Element
   const byCluster = useMemo(() => releases && Map.groupBy(releases, ({ cluster }) => cluster), [releases]);
   const steps = listShownSteps(set);
   const ref = useRef<HTMLOListElement>(null);
-  // Scroll to the step that the headline names, but only when the steps first appear. Scrolling later could move a
-  // button that the user is about to click.
+  // Scroll to the most urgent step, which the summary at the top of the page describes. Do so only when the steps first
+  // appear, because scrolling later could move a button that the user is about to click.
   useLayoutEffect(() => {
     const line = ref.current!;
     const card = line.children[steps.indexOf(readSetHeadline(set).step!)] as HTMLElement | undefined;

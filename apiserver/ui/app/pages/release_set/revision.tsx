@@ -15,7 +15,10 @@ import { Version, type VersionProps } from "../common/version.tsx";
 import { Images } from "./images.tsx";
 import { needsRevisionId } from "./wording.ts";
 
-/** Returns the GitRepository of a revision's commits, or undefined unless the revision has exactly one. */
+/**
+ * Returns the GitRepository among the sources of the ReleaseSet revision `id`. Returns undefined if the revision has no
+ * GitRepository, or several different ones.
+ */
 export function findRepository(set: ReleaseSet, id: string): VersionProps["repository"] {
   const [first, ...rest] = listShownSources(getRevision(set, id)).filter(({ kind }) => kind === "GitRepository")
     .map(({ name, namespace = set.metadata.namespace! }) => ({ namespace, name }));
@@ -27,11 +30,16 @@ export function findRepository(set: ReleaseSet, id: string): VersionProps["repos
 interface RevisionProps {
   set: ReleaseSet;
   id: string;
-  /** The step for which the revision's images and chart are listed. */
+  /** The number of a step. The component lists the images and the chart that the revision has in that step. */
   step?: number;
-  /** If set, the images and the chart that run in this step are listed instead. */
+  /**
+   * A step's status. If set, the component lists the images and the chart that this step runs now, and ignores `step`.
+   */
   current?: StepStatus;
-  /** Where the revision is shown, which decides the commit that names it. It defaults to the step of `current`. */
+  /**
+   * The step or history entry for which the revision is shown. It defaults to the step of `current`. A revert can
+   * repeat an earlier revision, and this decides whether the original commit or the revert is shown.
+   */
   place?: RevisionPlace;
 }
 

@@ -1,4 +1,8 @@
-/** Shows a banner if the counts of ReleaseSets are based on stale results, and so may be outdated. @module */
+/**
+ * Shows a banner if the health or drift results of Releases may be outdated, because the process that checks them is
+ * down or behind. The numbers of ready clusters on ReleaseSet pages are based on those results.
+ * @module
+ */
 import type { JSX } from "preact";
 import { formatStaleness } from "../../../../../shared/api/state/mod.ts";
 import { useStale } from "../../api/hooks.ts";

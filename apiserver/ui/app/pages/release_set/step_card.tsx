@@ -39,7 +39,7 @@ export function getStepTone({ state, reason }: StepStatus): Tone {
 
 interface StepCardProps extends StepProps {
   actions: SetAction[];
-  /** The Clusters that have a freeze. Others may be omitted. */
+  /** The Clusters whose freezes the card may show. It must include every Cluster that has `spec.freeze`. */
   clusters: Cluster[];
   releases: ReleasesByCluster;
 }
@@ -87,7 +87,8 @@ function StepWait({ set, step, releases }: StepProps & { releases: ReleasesByClu
   const tone = getStepTone(step);
   const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
   const { state, nextRevision, failedRevision, ownClusters = step.clusters } = step;
-  // The counts in the status include the clusters that the step shares with earlier steps, so subtract those.
+  // Count only the clusters that get their revision from this step. `step.clusters` and `step.updated` also include the
+  // clusters that an earlier step has already selected, so subtract those.
   const total = Math.min(ownClusters || step.clusters, step.clusters);
   const updated = Math.max(0, total - Math.max(0, step.clusters - step.updated));
   const ready = Math.min(updated, countReady(set, step, releases));

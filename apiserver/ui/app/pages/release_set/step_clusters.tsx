@@ -65,8 +65,9 @@ function listMembers(set: ReleaseSet, step: StepStatus, releases: ReleasesByClus
 }
 
 /**
- * Whether the Release still lacks the step's revision. The step's status names only the first few outdated Releases.
- * The others are recognized by the annotation that names the revision that they wait for.
+ * Whether the Release has not been updated to the step's revision yet. `outdated.releases` names only the first few
+ * such Releases. If that list is incomplete, a Release also counts if its annotation `SET_NEXT` says that it waits for
+ * the step's revision.
  */
 function lacksVersion({ outdated, revision }: StepStatus, { metadata: { name, annotations } }: FleetRelease): boolean {
   if (!outdated) return false;
@@ -126,7 +127,8 @@ function Cause({ release: { metadata }, cause }: { release: FleetRelease; cause:
 }
 
 /**
- * Returns the link to a cluster's Release, or to the list of its Releases if it has several, as in a set with items.
+ * Returns the link to the ReleaseSet's Release on a cluster. A ReleaseSet with `spec.items` can have several Releases
+ * on one cluster. In that case, the link opens the list of those Releases.
  */
 function getMemberHref(cluster: string, releases: FleetRelease[]): string {
   const { namespace = "", name } = releases[0]!.metadata;

@@ -9,7 +9,10 @@ import {
 import { formatMessage } from "../common/format.ts";
 import { renameRevisions } from "../common/phrases.ts";
 
-/** Whether a revision's ID must be shown, because it has no commit or shares its commit with another revision. */
+/**
+ * Whether the UI must show a ReleaseSet revision's own ID. It normally shows only the revision's commit. That is not
+ * enough if the revision has no commit, or if another revision has the same one, as after an edit of the template.
+ */
 export function needsRevisionId(set: ReleaseSet, id: string): boolean {
   const { version } = summarizeRevision(set, id);
   return !version ||
@@ -24,7 +27,10 @@ export function describeVersion(set: ReleaseSet, id: string, place?: RevisionPla
   return nameRevision(set, id, place) + (isShared ? ` (revision ${id})` : "");
 }
 
-/** Replaces the commands, field paths, timestamps and revision IDs in a message of the set. */
+/**
+ * Rewords a ReleaseSet's status message for the UI. CLI commands and field paths become the UI's words for them,
+ * timestamps become local times, and a revision ID becomes the revision's commit if that identifies the revision.
+ */
 export function rewordMessage(set: ReleaseSet, message: string, step?: StepStatus): string {
   const rename = (id: string): string | undefined =>
     getRevision(set, id) && !needsRevisionId(set, id)
