@@ -22,11 +22,10 @@ const REWRITES: readonly [advice: RegExp, local: string][] = [
 ];
 
 /**
- * Matches the two messages that a local plan omits. The first is about `convoy switch`, which hands an application over
- * to Convoy. The second would repeat the local plan's own note, "its diff is empty, but it was rendered with
- * placeholders".
+ * Matches the message that a local plan omits. It would repeat the local plan's own note, "its diff is empty, but it
+ * was rendered with placeholders".
  */
-const IRRELEVANT = /^(It is not switched|the change has no effect with placeholders)/;
+const IRRELEVANT = /^the change has no effect with placeholders/;
 
 const DECRYPTION = /(?<=encrypted by SOPS): reference a Secret .* decrypts it/;
 
