@@ -59,7 +59,9 @@ export async function openAggregation(
   const ctx: HostContext = { ...options, client, signal: abort.signal };
   const createQueue = (message: string) =>
     new KeyQueue(ctx.clock, (error, key) => ctx.logger.error(message, error, { key }));
-  const copies = createQueue("Cannot retain the kubeconfig of a Cluster; retrying");
+  const copies = createQueue(
+    "Cannot store a copy of a Cluster's kubeconfig, which its Releases need if their namespace is deleted; retrying",
+  );
   const registration = createQueue("Cannot delete the APIService; retrying");
   let kinds: KindDefinition[] = [];
   let onCaChange = () => {};

@@ -62,10 +62,14 @@ export async function openNamespaceLock(
     if (isUsed && previous && previous.hostUid === hostUid && annotations?.[ADOPT] !== previous.namespaceUid) {
       const unlock = `kubectl annotate --overwrite namespace ${name} ${ADOPT}=${previous.namespaceUid}`;
       if (!logged.has(unlock)) {
-        logger.error("Locked the objects of a previous namespace with the same name", undefined, {
-          namespace: name,
-          unlock,
-        });
+        logger.error(
+          "Locked the objects of a previous namespace with the same name. To allow access to them, run the command in the unlock field",
+          undefined,
+          {
+            namespace: name,
+            unlock,
+          },
+        );
       }
       logged.add(unlock);
       return `Convoy stores objects of a previous namespace named "${name}". ` +

@@ -62,7 +62,9 @@ export class BackupReader {
     if (this.#header) return this.#parse(backupRecord, value);
     if (value?.format !== FORMAT) throw new Error("it was not written by convoy backup, or has been compressed");
     if (typeof value.version === "number" && value.version > VERSION) {
-      throw new Error(`it has format version ${value.version}, and this Convoy reads ${VERSION}. Upgrade Convoy`);
+      throw new Error(
+        `it has format version ${value.version}, and this Convoy reads only up to version ${VERSION}. Upgrade Convoy`,
+      );
     }
     this.#header = this.#parse(header, value);
   }

@@ -75,7 +75,9 @@ export async function runRestoreStep(store: BackupStore, request: RestoreRequest
     return {};
   }
   const revision = isStarted ? marker.revision : undefined;
-  if (revision === undefined) throw rejection("another convoy restore has finished or replaced this one");
+  if (revision === undefined) {
+    throw rejection("another run of convoy restore has completed this restore or started a different one");
+  }
   if (step === "write") {
     await unbindNamespaces(storage, request.records);
     await Promise.all(request.records.map((record) => writeRecord(store, record, revision, request)));
@@ -116,7 +118,7 @@ async function checkRecord(
     if (!input.optional || !missing.includes(input.key)) continue;
     throw rejection(
       `${key} would be deployed without its optional input, ${input.resource.kind} ${input.name}. ` +
-        "Create the input first. It can be empty if it is no longer needed",
+        "Create that ConfigMap or Secret first. It can be empty if it is no longer needed",
     );
   }
   const current = await storage.get(key);

@@ -101,7 +101,8 @@ function loopStatus(type: "InSync" | "Healthy"): PrinterColumn {
 /** The State column. JSONPath cannot compute its value, so the CustomResourceDefinition does not have this column. */
 const releaseState: PrinterColumn = {
   ...column("State", ""),
-  description: "The overall state, followed by flags such as Stopped, Pinned or Behind. It is computed on read.",
+  description:
+    "The overall state, such as Ready or Failing, followed by flags such as Stopped or Pinned. It is not stored in the status.",
   // The bookmark of a watch has only metadata.
   cell: (object) => object["spec"] ? formatState(readReleaseState(object as unknown as Release)) : null,
 };
@@ -143,7 +144,7 @@ const releaseFindings: PrinterColumn = {
 const releaseTitle: PrinterColumn = {
   ...computedColumn(
     "Title",
-    "The name of a converted Release in Argo CD or Flux. This column is internal.",
+    "The application's name in Argo CD or Flux, if the Release was converted from one of them. This column is internal.",
     readApplicationName,
   ),
   isHidden: true,
@@ -183,18 +184,18 @@ const entries: KindEntry[] = [
       {
         ...column("Revision", ".status.source.revision", "string", 1),
         description:
-          "The revision that produced the deployed version. For an observed application, the revision that it is compared with.",
+          "The revision that produced the deployed version. With spec.observeOnly, the revision that the cluster is compared with.",
         cell: (object) => readAppliedName(object as unknown as Release) ?? null,
       },
       versionColumn(
         "Version",
-        "The deployed chart and a short list of images. During a rollout, it shows only those that change.",
+        "The deployed chart and a short list of images. During a rollout that replaces some of them, only the old and new versions of those are shown.",
         summarizeVersion,
       ),
       versionColumn("Chart", "The deployed chart, as NAME-VERSION.", readChart),
       versionColumn(
         "Images",
-        "The deployed container images. The list reflects drift only for an observed application.",
+        "The deployed container images. Images that were changed directly on the cluster are shown only with spec.observeOnly.",
         readImages,
       ),
       computedColumn(
@@ -204,13 +205,13 @@ const entries: KindEntry[] = [
       ),
       computedColumn(
         "Changed",
-        "The start of the last rollout, or the last change of an observed Render.",
+        "The time when the last rollout started. With spec.observeOnly, the time when the rendered manifests last changed.",
         (release) => readLastChange(release)?.time,
       ),
       computedColumn("Author", "The author of the last change.", (release) => readLastChange(release)?.author),
       computedColumn(
         "Subject",
-        "The commit subject of the last change, or the trigger of its rollout.",
+        "The commit subject of the last change. If no commit caused the change, what started it, such as a rollback.",
         (release) => readLastChange(release)?.subject,
       ),
       releaseMessage,
@@ -297,7 +298,8 @@ const entries: KindEntry[] = [
   },
   {
     kind: "Notification",
-    description: "Notification sends the transitions of Releases in its namespace to a chat, a webhook or a Git host.",
+    description:
+      "Notification reports state changes of the Releases in its namespace, such as a failed rollout, to a chat, a webhook or a Git host.",
     plural: "notifications",
     fields: { spec: notificationSpec, status: notificationStatus.optional() },
     status: true,

@@ -246,7 +246,7 @@ async function redactRow(row: CommitRow, mayRead: (namespace: string) => Promise
     relation,
     state,
     message:
-      `A child that you may not read is in the state ${state}. For details, ask for the role view in its namespace`,
+      `A Release or ReleaseSet that you may not read is in the state ${state}. For details, ask for the role view in its namespace`,
   };
 }
 
@@ -258,7 +258,8 @@ async function redactGap(
 ): Promise<CommitGap> {
   const { application, state } = gap;
   if (application === formatApplication(root) || await mayRead(application.split(/[ /]/)[1]!)) return gap;
-  const summary = `A child that you may not read lacks the commit, and is in the state ${state}`;
+  const summary =
+    `A Release or ReleaseSet that you may not read has not deployed the commit, and is in the state ${state}`;
   return { application: "", state, summary, cause: "for details, ask for the role view in its namespace" };
 }
 

@@ -57,7 +57,7 @@ export async function switchMode(options: SwitchOptions): Promise<void> {
     if (missing.size === 0) continue;
     for (const key of members) if (key.startsWith(`/${GROUP}/clusters/`)) await editStored(storage, key, suspend);
     logger.error(
-      "Suspended the Clusters of a namespace whose optional inputs (ConfigMaps or Secrets) are missing after the switch between standalone and aggregated mode. Create the inputs, then unset spec.suspend of the Clusters",
+      "Suspended the Clusters of a namespace whose optional inputs (ConfigMaps or Secrets) are missing after the switch between standalone and aggregated mode. Create the missing objects, then unset spec.suspend of the Clusters",
       undefined,
       { namespace, missing: [...missing].join(", ") },
     );

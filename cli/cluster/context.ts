@@ -50,7 +50,7 @@ export async function guessTargetContext(
   };
   const named = contexts.filter(({ context }) => deriveClusterName(context) === cluster.name);
   const found = named.find(hasAddress) ?? contexts.find(hasAddress) ?? named[0];
-  if (!found) throw new Error("no kubeconfig context has the Cluster's name or address");
+  if (!found) throw new Error("no kubeconfig context matches the Cluster's name or server address");
   return found.context;
 }
 

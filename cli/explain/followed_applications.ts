@@ -75,7 +75,7 @@ export async function readFollowedApplications(api: WarnedConnection, root: Rele
     if (hasReturnedToTool(release)) {
       const text = `${getToolName(release)} deploys ${name} again, because its ${
         spec.convertedFrom!.kind
-      } is no longer stopped`;
+      }, which convoy switch had stopped, is active again`;
       found.returned.push({ name, message: `${text}. ${describeNewSwitch(release)}` });
     }
     const problem = inspectRelease(state).find(({ isHold }) => !isHold);
@@ -123,6 +123,6 @@ export function formatFollowedApplications(
     unpruned.length > 0 &&
     `Applications with objects that were removed from Git, but not deleted: ${list(unpruned)}.`,
     withDifferences.length > 0 &&
-    `Converted with known differences, which their status lists: ${list(withDifferences)}`,
+    `Converted with known differences from Argo CD or Flux, which their status lists: ${list(withDifferences)}`,
   ].filter(Boolean).join("\n");
 }

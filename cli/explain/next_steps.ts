@@ -94,7 +94,11 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       if (isRolledBack(release)) {
         return [
           step("diff", "show the pending changes"),
-          step("unpin", "deploy the changes, but only if they need no further fix", ` --revision ${next!.renderRef}`),
+          step(
+            "unpin",
+            "deploy the changes, but only if they fix the cause of the rollback",
+            ` --revision ${next!.renderRef}`,
+          ),
         ];
       }
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];
@@ -110,7 +114,9 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
         },
       ];
     case "SourceFailed":
-      if (awaitsFirstPush(release)) return [sync("fetch the directory after you have pushed it", " --wait")];
+      if (awaitsFirstPush(release)) {
+        return [sync("fetch again after you have pushed the Release's directory", " --wait")];
+      }
       if (isMissingPath(condition.message)) {
         const set = release.metadata.labels?.[RELEASE_SET];
         const field = `source.${release.spec.source.git ? "git" : "oci"}.path`;
@@ -119,7 +125,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
             command: `kubectl edit ${set ? `releaseset ${set}` : `release ${name}`}${flag(namespace)}`,
             purpose: set ? `correct ${field} in the template` : `correct spec.${field}`,
           },
-          sync("or add the path to the source, and fetch again", " --wait"),
+          sync("or push the missing directory to the source, and fetch again", " --wait"),
         ];
       }
       return [show(source.resource.kind, source), sync("fetch again after the fix", " --wait")];

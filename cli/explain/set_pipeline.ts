@@ -128,7 +128,10 @@ function formatDetails(set: ReleaseSet, status: PipelineStep): string {
     ["Pin:", pin && describePin(set, pin)],
     [
       "Warning:",
-      status.lacksSecrets && `the step lacks the newest values of these Secrets: ${status.lacksSecrets.join(", ")}`,
+      status.lacksSecrets &&
+      `the step is pinned or rolled back, so it lacks the newest values of these Secrets: ${
+        status.lacksSecrets.join(", ")
+      }`,
     ],
     ["Warning:", status.tolerated],
     ...checks.flatMap(({ name, state, revision, cluster, message, query, worstValue }) => [

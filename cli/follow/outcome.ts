@@ -35,7 +35,7 @@ const MAX_MESSAGE = 200;
 
 /** What needs a person, in the order in which to fix it. */
 const CAUSES = {
-  Stopped: "Are deployed by neither tool, because an earlier switch has stopped them",
+  Stopped: "Are deployed by neither tool, because an unfinished convoy switch has stopped them in Argo CD or Flux",
   Secret: "Need a Secret on the hub",
   Cluster: "Deploy to a cluster that is not registered",
   Conversion: "Cannot be converted",

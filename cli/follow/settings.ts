@@ -63,11 +63,11 @@ export class EntryPoints {
     const names = this.#selection.entries.map(({ object }) => getObjectKey(object));
     const { path } = this.request;
     if (names.length === 0) {
-      return `the folder ${path} with default values, because no object on the cluster deploys it`;
+      return `the folder ${path} with default settings, because no object on the cluster deploys it`;
     }
     const left = this.#selection.leftovers.map(({ object }) => getObjectKey(object));
     const omitted = left.length > 0
-      ? `. Omitted, because they are stopped and were removed from Git: ${formatNames(left)}`
+      ? `. Omitted, because convoy switch has stopped them and they were removed from Git: ${formatNames(left)}`
       : "";
     return `${formatNames(names, 3)}${path ? `, for the folder ${path}` : ""}${omitted}`;
   }
@@ -119,7 +119,9 @@ export class EntryPoints {
 
   #explainAbsence(deployers: readonly Deployer[]): string {
     const { tool, cluster, urls } = this.request;
-    const start = `Cannot find ${tool.title}'s entry point for ${urls[0]} on Cluster "${cluster.name}"`;
+    const start = `Cannot find ${tool.title}'s entry point (the top object that deploys the repository) for ${
+      urls[0]
+    } on Cluster "${cluster.name}"`;
     const [denial] = this.live.unreadable.values();
     if (denial) return `${start}: ${denial}. Pass other credentials with --target-context, or its folder with --path`;
     const found = listOutermost(deployers.filter(({ uses }) => uses.length > 0)).map(({ object, uses: [use] }) =>

@@ -186,7 +186,10 @@ async function tryAccess(
   }
   return await check(true).catch(async (error) => {
     if (!(error instanceof UnknownHostError)) throw error;
-    return { ...await check(false), lack: "no API of GitHub, GitLab or Gitea shows the repository to this token" };
+    return {
+      ...await check(false),
+      lack: "the host is not GitHub, GitLab or Gitea, or the token cannot see the repository",
+    };
   });
 }
 
@@ -213,7 +216,7 @@ async function selectBranch(
     const { fetched } = await tryAccess(api, quiet, branch, false);
     if (!fetched || fetched.artifact) return { access, branch, isDefault: false };
     if (flags.branch) throw new Error(`Cannot follow the branch "${branch}": push it, or correct --branch`);
-    report(`note: "${branch}" is not a branch of the repository, so the root cannot follow it`);
+    report(`note: "${branch}" is not a branch of the repository, so Convoy cannot follow it`);
   }
   if (access.fetched && !access.fetched.artifact) {
     throw new Error(`Cannot follow ${access.url}: it has no default branch. Push one, or pass --branch NAME`);

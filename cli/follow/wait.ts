@@ -46,7 +46,7 @@ export async function waitForApplications(
       if (ready?.status === "False" && isCurrent(ready, source)) {
         return { pending: ready.message, failsIfLasting: `GitRepository "${key.name}" failed: ${ready.message}` };
       }
-      return isNewest ? { done: root } : { pending: "the root has not read the newest commit" };
+      return isNewest ? { done: root } : { pending: "the root Release has not read the newest commit" };
     }
     if (
       ["ApplyFailed", "OwnershipConflict", "PruneBlocked"].includes(applied.reason) &&

@@ -11,14 +11,17 @@ const REWRITES: readonly [advice: RegExp, local: string][] = [
   [/: (create|add) it, or set optional: true in spec\.render\.[\w.]+/, ""],
   [/ on Cluster [\w.-]+(?= not found| has no key)/, ""],
   [/add it to the repository, or run convoy bootstrap again if the cluster has it/, WITH],
-  [/If (.+?) has got it since, run convoy bootstrap again/, "If $1 has it on the cluster, pass that with --with"],
+  [
+    /If (.+?) has got it since, run convoy bootstrap again/,
+    "If $1 defines it on the cluster, pass that object with --with",
+  ],
   [/ to convoy bootstrap --from or convoy plan --local/, ""],
   [/, or on a server in its root's spec\.hub\.excludeFromCheck/, ""],
   [/(?<=only the cluster can read): write the value in the manifest or in postBuild\.substitute/, ""],
   [/(?<=SOPS file can be decrypted): .*/, ": a local plan uses no key"],
   [/\bCannot convert (?=[A-Z]\w+ )/, ""],
   [/\bspec\.prune is false/, "pruning is off"],
-  [/\bthe deletion policy is Orphan/, "its application is removed without its objects"],
+  [/\bthe deletion policy is Orphan/, "removing its application does not delete the application's objects"],
 ];
 
 /**

@@ -257,7 +257,7 @@ function explain(error: unknown, { title, type, address, trust }: Download): unk
   if (!(error instanceof SourceFailure)) return error;
   const host = address?.host ?? "its host";
   const anonymous =
-    `only the change names this address, so no credentials were sent to it. If you trust it, pass --allow-host ${host}`;
+    `your change introduces this address, so no credentials were sent to it. If you trust it, pass --allow-host ${host}`;
   const login = {
     Chart: `log in with "helm repo add", "helm registry login" or "docker login"`,
     Git: `check that "git ls-remote" can read it without a prompt`,

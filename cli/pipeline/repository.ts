@@ -84,7 +84,9 @@ export async function checkRepository(api: ApiConnection, request: RepositoryReq
   const { checkout, known, flags } = request;
   const { secret, secretChange } = await selectSecret(api, request);
   if (known?.ref && !known.ref.branch && Object.keys(known.ref).length > 0) {
-    throw new Error("Cannot write the files: the root's GitRepository follows no branch. Pass --git without --write");
+    throw new Error(
+      "Cannot write the files: the root Release's GitRepository follows no branch. Pass --git without --write",
+    );
   }
   const named = flags.branch ?? known?.ref?.branch;
   const { url, host, fetched } = await checkAccess(api, request, secret, named);

@@ -148,7 +148,7 @@ function planSource(
     return planWrite(client, GIT_REPOSITORIES, { metadata, spec: change }, live);
   }
   throw new Error(
-    `GitRepository "${live.metadata.name}" follows another branch. To change the branch, commit the change to the branch that it follows now. ` +
+    `GitRepository "${live.metadata.name}" follows another branch. To change that, edit its spec.ref in a commit on the branch that it follows now. ` +
       `If that branch was renamed, push your change and run: ${formatPatch(live, change)}`,
   );
 }
@@ -171,7 +171,7 @@ export function describeSource(
   };
   return {
     file: "convoy-source.yaml",
-    header: ["This repository. The root and all applications read it through this one source."],
+    header: ["This repository. The root Release and all applications read it through this one source."],
     objects: [toObject("GitRepository", name, undefined, spec)],
     comments: {
       ".spec.secretRef": "the credentials are on the hub, not in Git",
@@ -197,8 +197,8 @@ function describeAccess(namespace: string, { allNamespaces }: RootFlags): Manife
   return {
     file: "convoy-access.yaml",
     header: [
-      'The permissions that "convoy bootstrap" gives the root Release, unless they exist.',
-      "The root skips these objects, so that a commit cannot extend them. Apply an edit with kubectl.",
+      'The permissions of the root Release. "convoy bootstrap" creates these objects if they are missing.',
+      "The root Release skips these objects, so that a commit cannot extend them. Apply an edit with kubectl.",
     ],
     objects: buildAccess(namespace, allNamespaces).map(({ object }) => object),
   };

@@ -22,7 +22,7 @@ export async function findPushedCommit(checkout: Checkout, repository: GitReposi
     // The oldest commit of a shallow clone was fetched, whichever refs the clone has.
     if (await checkout.read("rev-parse", "--is-shallow-repository") === "true") return unpushed.at(-1)!;
     throw new Error(
-      `Cannot plan ${checkout.root}: none of its commits is known to be in the GitRepository. ` +
+      `Cannot plan ${checkout.root}: none of its commits is known to have been pushed to the GitRepository's URL. ` +
         'Check that it is a clone of that repository, and run "git fetch"',
     );
   }

@@ -42,7 +42,9 @@ export function addKeyFlags(command: Command): Command {
     .option("--api-service <name>", "APIService in the host cluster whose caBundle is kept current")
     .option(
       "--issue-secret <identity=name>",
-      `identity (${Object.keys(IDENTITIES).join("|")}) and Secret in the host cluster for a kubeconfig ` +
+      `identity (${
+        Object.keys(IDENTITIES).join("|")
+      }) and the Secret in the host cluster that receives its kubeconfig ` +
         "with a client certificate (repeatable)",
       collect,
     );

@@ -144,7 +144,7 @@ async function startServer(
   const running = role.run({ ...ctx, signal: abort.signal, draining, ready: ready.resolve });
   const endpoints = await Promise.race([ready.promise, running])
     .finally(() => ctx.signal.removeEventListener("abort", cancel));
-  if (!endpoints) throw new Error(`The ${role.name} role returned before it was ready`);
+  if (!endpoints) throw new Error(`The ${role.name} role stopped before it was ready`);
   return {
     ...endpoints,
     stop() {

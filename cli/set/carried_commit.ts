@@ -48,7 +48,7 @@ export async function followCarrier(
   }`;
   const text = EFFECTS[state].status === "Success"
     ? `${subject}, because ${commit} was already rolled out with the later commit ${later}`
-    : `${subject}, because it has ${commit} only as part of the later commit ${later}. To deploy both, run "${command}"`;
+    : `${subject}, because it can deploy ${commit} only together with the later commit ${later}. To deploy both, run "${command}"`;
   if (!options.wait) throw new Error(text);
   report(`warning: ${text}`);
   return {

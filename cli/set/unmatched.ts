@@ -32,7 +32,11 @@ export function waitForUnmatchedDeletion(
     if (untouched.length > 0) {
       if (set.spec.onUnmatch === "Keep") return fail(`spec.onUnmatch is Keep, so it does not delete ${list}`);
       if (set.spec.suspend) return fail(`it is paused, so it does not delete ${list}`);
-      if (unmatched?.id !== id) return fail(`its selection has changed, so it has not deleted ${list}`);
+      if (unmatched?.id !== id) {
+        return fail(
+          `the Releases that it no longer selects have changed since the approval, so it has not deleted ${list}`,
+        );
+      }
       return { pending: `the set has not deleted ${list}` };
     }
     const states = remaining.map(evaluateDeletion);
@@ -41,5 +45,5 @@ export function waitForUnmatchedDeletion(
     return unmatched.id === id
       ? { pending: `the set has not deleted ${formatNames(unmatched.releases)}` }
       : fail("its selection has changed: see status.unmatched");
-  }, { ...options, timeoutMessage: `The Releases that left ${formatSet(approved)} were not deleted` });
+  }, { ...options, timeoutMessage: `The Releases that ${formatSet(approved)} no longer selects were not deleted` });
 }

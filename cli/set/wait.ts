@@ -123,7 +123,7 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   const held = relevant.filter((release) => !isReachedBySet(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0 && !options.clusters) {
     options.report(
-      `warning: these Releases are held or unreachable, and may not be running the revision: ${
+      `warning: these Releases are held (for example paused or pinned) or unreachable, and may not be running the revision: ${
         formatNames(held, MAX_NAMES)
       }`,
     );
@@ -216,7 +216,7 @@ function waitForPass(
       if (!("done" in progress) || revision === undefined || !mayGetLaterValues(set)) return { progress };
       return {
         progress: {
-          failed: `Cannot check the Releases that apply the values of ${
+          failed: `Cannot check the Releases that apply the ConfigMaps and Secrets with the values of ${
             formatSet(set)
           } without the permission to list Releases. Ask for the role view`,
         },

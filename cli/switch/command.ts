@@ -42,7 +42,7 @@ const HELP: CommandHelp = {
   examples: {
     "Show the plan, then switch": "convoy switch web --dry-run\nconvoy switch web",
     "Switch several Releases from an Argo CD on another cluster": "convoy switch -l team=shop --tool-context admin",
-    "Switch all applications of a following root, and then stop their parents":
+    "Switch all applications of a repository that Convoy follows, and then stop their parents":
       "convoy switch prod\nconvoy switch prod --finish",
     "Return to the other tool": "convoy switch web --back",
     "Remove the other tool's stopped object": "convoy switch web --finish",
@@ -63,14 +63,14 @@ export function addSwitch(program: Command, io: CommandIo): void {
     .addOption(
       new Option(
         "--finish",
-        "delete the other tool's stopped object, without a cascade or a delete hook; for a following root, stop the parents instead",
+        "delete the other tool's stopped object, without a cascade or a delete hook; for the root Release of bootstrap --from, stop the tool's parent objects instead",
       )
         .conflicts("back"),
     )
     .addOption(
       new Option(
         "--ignore-restrictions",
-        "from now on, let a following root switch applications even if Convoy does not enforce the limits of their project or ServiceAccount",
+        "from now on, let the root Release of bootstrap --from switch applications even if Convoy does not enforce the limits of their project or ServiceAccount",
       ).conflicts("back"),
     )
     .option(
@@ -118,7 +118,9 @@ function createPlan(planner: Planner, releases: Release[], action: Action): Prom
   const root = releases.find(({ spec }) => spec.render.convert);
   if (!root) return createSwitchPlan(planner, releases, action);
   if (releases.length === 1) return createRootPlan(planner, root, action);
-  throw new UsageError(`Cannot switch the root "${root.metadata.name}" together with other Releases: select only it`);
+  throw new UsageError(
+    `Cannot switch the root Release "${root.metadata.name}" together with other Releases: select only it`,
+  );
 }
 
 async function perform(

@@ -85,7 +85,9 @@ export async function planObserveOnly(
     };
   };
   const notes = set?.spec.strategy.steps?.length
-    ? [`${title} rolls the override out in its steps, so their approvals, windows and soak times apply.`]
+    ? [
+      `${title} rolls out the change of spec.observeOnly in its steps, so their approvals, windows and soak times apply.`,
+    ]
     : [];
   const step: Step = needsWrite
     ? { description, request: toAdvance(() => write(false)), advance }

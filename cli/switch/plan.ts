@@ -250,7 +250,7 @@ function listUnfinished({ deployers }: Unit): string[] {
       readRecord(deployer.object) && members.some(({ release }) => isObserving(release) && !isDormant(release))
     )
     .map(({ deployer: { title } }) =>
-      `An earlier run for ${title} is unfinished, so it is possible that neither tool updates its objects.`
+      `An earlier run of convoy switch for ${title} is unfinished, so it is possible that neither tool updates its objects.`
     );
 }
 

@@ -124,7 +124,7 @@ async function planReturn({ planner, root, applications, parents, writer, tool }
   const left = (await planner.sites.readTool(root)).map(({ deployer }) => deployer)
     .filter(({ title, object }) => !known.has(title) && isRecordedFor(root, object)).map(({ title }) => title);
   const note =
-    `These objects were removed from Git, and stay stopped. Delete them, or Convoy may deploy them if they return to Git: ${
+    `These objects were removed from Git, and stay stopped. Delete them. Otherwise Convoy may deploy them if they return to Git: ${
       left.join(", ")
     }.`;
   return { stages: [stage], ...report(dropped), notes: left.length > 0 ? [note] : [] };
@@ -196,7 +196,12 @@ async function planFinish(context: Context): Promise<Partial<RootPlan>> {
   return {
     stages: [
       createStage("Stop the parents", "stopped", only(parents), isChildOf),
-      createStage("Stop the applications that only switch with their parents", "stopped", only(along), mustFollow),
+      createStage(
+        "Stop the applications that can be switched only together with their parents",
+        "stopped",
+        only(along),
+        mustFollow,
+      ),
       createRootStage(root, "Record the finish", "recorded", record),
       createStage("Take over", "switched", takeovers, () => false),
     ],
@@ -255,7 +260,7 @@ async function planUndo(context: Context): Promise<Partial<RootPlan>> {
       createStage("Resume the parents", "resumed", resumes, isChildOf),
     ],
     blockers: [...parts.blockers, ...parts.gitChanges],
-    notes: ["The applications return in a second plan, when their parents run again."],
+    notes: ["The applications return to the other tool in a second plan, once their parents run again."],
     isPartial: true,
   };
 }

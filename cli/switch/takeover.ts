@@ -103,7 +103,9 @@ export function planHandBack(api: ApiConnection, release: Release, change: Part)
         : { pending: "the controller has not reconciled the current spec" },
   };
   const isRollingOut = !isObserving(release) && isProgressing(release);
-  const notes = isRollingOut ? [`Release ${keyOf(release)} stops in the middle of a rollout.`] : [];
+  const notes = isRollingOut
+    ? [`Release ${keyOf(release)} is in the middle of a rollout, which will be left unfinished.`]
+    : [];
   return { ...change, blockers, notes: [...change.notes ?? [], ...notes], steps: [...change.steps ?? [], verify] };
 }
 
@@ -119,7 +121,9 @@ function* listLostInputs(release: Release): Iterable<string> {
     release.spec.images?.length && source?.images &&
     history.some(({ images }) => !haveSameImages(images, source.images))
   ) {
-    yield `${title} has followed ${describeImages(source.images)}, which the other tool's source may lack. ` +
+    yield `${title} has followed image updates to ${
+      describeImages(source.images)
+    }, which the other tool's source may lack. ` +
       "Put those tags in that source, and remove spec.images.";
   }
 }
@@ -163,7 +167,7 @@ async function* findBlockers(api: ApiConnection, member: Member, options: Takeov
     next?.unmonitored && !options.isResumed &&
     (await previewTakeoverHooks(api, release, inventory, next.renderRef)).mayRun
   ) {
-    yield `${title} would run hooks, and has no other object that shows it is deployed. Sync it with the other tool first.`;
+    yield `${title} would run hooks, and has no other object from which Convoy could tell that it is already deployed. Sync it with the other tool first.`;
   }
   if (!await mayPatchObjects(api, member)) {
     yield `${title} may not patch its objects. Grant that permission to the credentials of Cluster ${spec.cluster.name}.`;

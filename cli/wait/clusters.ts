@@ -100,7 +100,7 @@ export class ClusterWait {
       .filter(Boolean).join(" or ");
     this.context.report(
       `note: ${step} of ${gap.application} needs an approval, and this command waits until its clusters have the commit` +
-        (commands && `. To end before the approval, run ${commands}`),
+        (commands && `. To wait only for the steps before the approval, run ${commands}`),
     );
   }
 }

@@ -126,7 +126,7 @@ export async function waitForRollout(
     const unhealthy = release.spec.hub && standIn ? undefined : checkHealth(release, revision !== undefined);
     rolledOutAt ??= options.clock.monotonic();
     if (undoesDrift && options.clock.monotonic() - rolledOutAt < (unhealthy ? RECOVER_MS : REASSESS_MS)) {
-      return { pending: unhealthy?.pending ?? "the health of the corrected objects is being assessed" };
+      return { pending: unhealthy?.pending ?? "the health of the objects whose drift was undone is being assessed" };
     }
     if (unhealthy) return unhealthy;
     if (options.isSynced && release.spec.hub && release.status?.isPruning) {

@@ -73,9 +73,10 @@ async function listLags(client: KubeClient, readers: readonly Release[], query: 
     return response?.lags?.filter(({ reader }) => names.has(reader)) ?? await readSupplyLags(client, readers, query);
   } catch (error) {
     if (!hasReason(error, "Forbidden")) throw error;
-    const message = `Cannot check the Releases that apply the values of release "${name}": ${
-      (error as Error).message
-    }. Ask for the role view`;
+    const message =
+      `Cannot check the Releases that apply the ConfigMaps and Secrets with the values of release "${name}": ${
+        (error as Error).message
+      }. Ask for the role view`;
     const isNeeded = revision !== undefined && readers.some(mayGetLaterValues);
     return [{ reader: name, state: isNeeded ? "Failed" : "Behind", message }];
   }

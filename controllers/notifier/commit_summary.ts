@@ -20,7 +20,7 @@ const MIN_CAUSE_LENGTH = 30;
 const WAITS = {
   Descendant: "Waiting for the children of a parent Release",
   Manager: "Waiting for a parent Release, which may add or change Releases",
-  Supplier: "Waiting for a Release that applies values that other Releases read",
+  Supplier: "Waiting for a Release that applies a ConfigMap or Secret that other Releases read",
 };
 
 export const SUPERSEDED: CommitSummary = { state: "Superseded", description: "Superseded by a newer commit" };

@@ -108,7 +108,9 @@ export class EntryValueMigration {
       if (error instanceof StatusError && isTransient(error)) return POLL_MS;
       // An attempt is expensive, because it converts the repository several times. Retry only at the next commit.
       this.#checked.set(key, forCommit);
-      const message = `Cannot move the entry point's values to a Secret: ${(error as Error).message}`;
+      const message = `Cannot move the values of the top-level Argo CD or Flux objects to a Secret: ${
+        (error as Error).message
+      }`;
       events.event(release, "Warning", "EntryValuesReadable", `${message}. Run convoy bootstrap --from again`);
       return undefined;
     }

@@ -20,7 +20,8 @@ export async function resolveNewest(
 ): Promise<CurrentInputs | InputWait | undefined> {
   const { sources = [] } = set.status ?? {};
   if (listActivePins(set, now).some(({ step }) => hasOtherClusters(set, step, selected))) {
-    const message = "spec.strategy.steps has changed since a step was pinned, or has no such step, so the pin may " +
+    const message =
+      "spec.strategy.steps has changed since a step was pinned, or no longer has that step, so the pin may " +
       "now apply to different clusters: revert that change, or run convoy unpin";
     return { reason: "PinOutdated", message };
   }

@@ -88,7 +88,9 @@ function describeDropped(entries: readonly EntryDrift[]): string {
 
 function describeEstimates(entries: readonly EntryDrift[]): string {
   const count = entries.filter(({ finding }) => finding && "estimated" in finding).length;
-  return count > 0 ? `. Estimated without a dry run for ${formatObjectCount(count)} that Convoy may not patch` : "";
+  return count > 0
+    ? `. Estimated without a dry run for ${formatObjectCount(count)} that Convoy has no permission to patch`
+    : "";
 }
 
 /** Returns a message suffix that lists the drifted objects whose corrections keep being reverted. */

@@ -230,7 +230,7 @@ class ToolObjectReconciler {
     const unreadable = (cause: string): Reading => toUnreadable(`${formatOrigin(origin)} cannot be read: ${cause}`);
     if (!root?.spec.render.convert) {
       this.#detach(keyOf(release));
-      return unreadable("no root Release names the Cluster that runs the tool");
+      return unreadable("no root Release names the Cluster that runs Argo CD or Flux (spec.render.convert.cluster)");
     }
     const { cluster } = root.spec.render.convert;
     const { name } = cluster;
@@ -248,7 +248,7 @@ class ToolObjectReconciler {
       if (found[0]!.kind === "unwatchable") return unreadable(describeDeniedWatch(name));
       if (!await mayRead(entries[0]!, own)) return unreadable(describeDeniedGrant(name));
       if (found.every(({ kind }) => kind === "absent" || kind === "unserved")) {
-        return unreadable(`neither it nor a parent is on Cluster ${name}`);
+        return unreadable(`neither it nor any object that creates it exists on Cluster ${name}`);
       }
       const parents: Unstructured[] = [];
       for (const one of ancestors) if (one && await mayRead(toEntryKey(one), one)) parents.push(one);

@@ -155,7 +155,11 @@ function* explainMissing(hub: StoredHub, reader: Release): Generator<SupplyLag> 
     if (hub.releases.get(supplier)?.spec.desiredState === "Retired") {
       yield { ...lag, message: `Release ${supplier} is retired, so ${kind} ${name} is missing from the values` };
     } else if (hub.isPartial) {
-      yield { ...lag, message: `You may not list the Releases of other namespaces, which could add ${kind} ${name}` };
+      yield {
+        ...lag,
+        message:
+          `You may not list the Releases of other namespaces, one of which could create the missing ${kind} ${name}`,
+      };
     }
   }
 }

@@ -65,7 +65,7 @@ export async function findUnappliedChild(scope: CommitScope, parent: Release): P
     if (!future || (child && isCurrent(child.status, child) && equalJson(future, current))) continue;
     const title = `${key.kind} ${namespace}/${key.name}`;
     if (!recorded) {
-      const message = `${title} may read the commit's files, but its manifest is not in effect yet`;
+      const message = `${title} may deploy files that the commit changes, but its manifest is not in effect yet`;
       return { state: "Waiting", message };
     }
     const [path] = changes.branch.listChanged(age, recorded.get(id) ?? []);

@@ -51,7 +51,7 @@ export async function runRoles(roles: readonly Role[], ctx: RoleContext, options
         : ctx.clock.after(Math.min(STABLE_MS, RECOVERY_MS * backoff.failures), () => readiness?.report(check));
       try {
         await role.run({ ...ctx, ...shard && { shard, informers: shard }, logger, signal: run.signal });
-        if (!signal.aborted) throw new Error("The role returned before it was stopped");
+        if (!signal.aborted) throw new Error("The role exited although it was not asked to stop");
       } catch (error) {
         if (signal.aborted) break;
         cancelRecovery?.();

@@ -71,7 +71,10 @@ function approveDeletion(set: ReleaseSet, expected: string | undefined, author: 
   const id = set.status?.unmatched?.id;
   if (id === undefined) throw setConflict(set, "has no Release deletions to approve");
   if (expected !== undefined && expected !== id) {
-    throw setConflict(set, "has different unmatched Releases now; review status.unmatched before approving");
+    throw setConflict(
+      set,
+      "has different unmatched Releases now, so the approval would delete other Releases; review status.unmatched before approving",
+    );
   }
   const { approvals } = set.spec;
   if (approvals?.deletion?.id !== id) set.spec.approvals = { ...approvals, deletion: { id, ...author } };

@@ -59,7 +59,7 @@ export const lifecycle: ActionHandler = {
         if (expected !== undefined && expected !== renderRef) {
           const message = `${action} of Release "${ctx.name}" would use the Render ${
             renderRef ?? "(none)"
-          }, not ${expected}; review the action again`;
+          }, not ${expected}, which the request expects; review the action again`;
           throw failure(409, "Conflict", message, { name: ctx.name });
         }
         if (workload !== undefined) requireRestartFinished(release, workload);

@@ -44,7 +44,7 @@ export const pin: ActionHandler = {
         if (expected !== null && expected !== following) {
           const message = `Unpinning Release "${ctx.name}" would use the Render ${
             following ?? "(none)"
-          }, not ${expected}; review the change again`;
+          }, not ${expected}, which the request expects; review the change again`;
           throw failure(409, "Conflict", message, { name: ctx.name });
         }
         delete ensureSpec(release)["pin"];
@@ -89,7 +89,7 @@ function confirmFix(release: Release, fix: string): void {
   const next = nextRender(status);
   if (next && next.renderRef !== fix && !matchesRevision(next.revision, fix)) {
     const message = `Cannot unpin Release "${name}" with the fix "${fix}": the pending revision is ${next.revision}; ` +
-      "if it contains the fix, pass it as --revision";
+      "if it fixes the problem that caused the rollback, pass it as --revision";
     throw failure(409, "Conflict", message, { name });
   }
   const rollback = findOpenRollback(release);

@@ -149,7 +149,7 @@ function nameFix(set: ReleaseSet, only: number | undefined, fix: Omit<Fix, "step
       set,
       `has rolled back revision "${undone}" in ${
         describeStep(set, step)
-      }, so the older "${revision}" cannot be its fix`,
+      }, so the older "${revision}" cannot be its fix. Name a newer revision that corrects the problem`,
     );
   }
   replaceFixes(set, steps, steps.map((step) => ({ step, ...fix })));

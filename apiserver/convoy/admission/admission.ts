@@ -90,7 +90,7 @@ export async function openAdmission(
         `spec.source: Release "${duplicate}" has the same cluster, source, path and target namespace. ` +
           "If both render an object, the Release that applied it first owns it until that Release is deleted. " +
           "To rename a chart's Release, " +
-          `keep its spec.render.helm.releaseName ("${duplicate}" if unset), or a second, empty installation is created`,
+          `keep its spec.render.helm.releaseName ("${duplicate}" if unset), or the chart is installed a second time, without the existing data`,
       );
     }
   }

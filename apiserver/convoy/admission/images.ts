@@ -55,7 +55,7 @@ function checkPattern(pattern: string, extract: string): Problem[] {
   return [...extract.matchAll(/\$(?:\$|\{(\w+)\}|(\w+))/g)].map(([, braced, group = braced]) => [
     "extract",
     group !== undefined && !exists(group) &&
-    `pattern has no group "${group}": if text follows a group's name, write the name as \${NAME}`,
+    `pattern has no group "${group}": use a capture group of the pattern, and if text follows its name, write the name as \${NAME}`,
   ]);
 }
 

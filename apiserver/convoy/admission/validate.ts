@@ -204,7 +204,8 @@ function checkCreateNamespace(spec: JsonValue, path: string): FieldError[] {
 
 function checkNotGenerated(entry: JsonValue, path: string): FieldError[] {
   if (!isObject(entry) || entry["generatedBy"] === undefined) return [];
-  const message = "Forbidden: generated values would bypass the steps of a ReleaseSet; use helm.valuesFiles";
+  const message =
+    "Forbidden: values that are read with generatedBy would bypass the steps of a ReleaseSet; use helm.valuesFiles";
   return [{ field: `${path}.generatedBy`, type: "FieldValueForbidden", message }];
 }
 

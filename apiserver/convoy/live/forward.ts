@@ -25,7 +25,8 @@ const RETRY_MS = 250;
 /** The query must fit in the headers of the request to the role, which HTTP/2 limits to 64 KiB. */
 const MAX_QUERY_LENGTH = 32_768;
 
-const NOT_RUNNING = "no inspect role is running for its Cluster; start the observer with --role=observer, " +
+const NOT_RUNNING =
+  "no inspect role is running for its Cluster; that role reads live objects and is part of the observer. Start the observer with --role=observer, " +
   "or upgrade it to the version of the API server";
 
 export interface ForwardOptions {
@@ -63,7 +64,8 @@ export async function forward(
   const noteFailure = (error: unknown): undefined => {
     if (error instanceof StatusError && error.code === MISDIRECTED) cause = `${error.message}; try again`;
     else if (error instanceof TransportError) {
-      cause = `the inspect role does not respond (${error.message}); check that the observer is running, ` +
+      cause =
+        `the inspect role, which reads live objects in the observer, does not respond (${error.message}); check that the observer is running, ` +
         "and that the API server can reach its --advertise-address and the port of its --inspect-listen";
     } else throw error;
   };

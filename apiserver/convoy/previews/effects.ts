@@ -95,7 +95,9 @@ export async function warnAboutDrift(ctx: PreviewContext, releases: readonly Rel
     warnByCluster(ctx, lists, (clusters) => `applying reverts these manual changes on ${clusters}`);
   } catch (error) {
     if (!hasReason(error, "Forbidden")) throw error;
-    ctx.warn("applying reverts manual changes, which are not shown, because you may not get releaseinventories");
+    ctx.warn(
+      "applying reverts manual changes on the cluster. They are not shown, because you may not get releaseinventories",
+    );
   }
 }
 
@@ -143,7 +145,7 @@ export function warnAboutReturns({ warn }: PreviewContext, previews: readonly Ro
   const unknown = collect(({ name, renderRef }) => renderRef ? [] : [name]);
   if (unknown) {
     warn(
-      `these Releases have no stored Render of the rollback's target, so their objects are not compared: ${unknown}`,
+      `these Releases have no stored Render of the revision that they return to, so their changes cannot be previewed: ${unknown}`,
     );
   }
 }

@@ -101,7 +101,7 @@ function* listRequestWarnings({ action, body, now }: PreviewContext, release: Re
   }
   if (spec.hub) {
     yield `Releases and ReleaseSets that read the same branch as "${name}" do not deploy the earlier specs and values ` +
-      "that this restores. Roll them back too, or revert the commit";
+      "that this restores, because the branch still has the newer commit. Roll them back too, or revert the commit";
   }
   const { expiresAt, renderRef } = spec.pin ?? {};
   if (expiresAt) yield `${NOTE}The pin expires at ${expiresAt}. Release "${name}" then follows its source again`;
@@ -119,16 +119,16 @@ function* listSyncWarnings(release: Release, revision: string): Generator<string
   const { metadata: { name }, spec, status } = release;
   const flag = formatNamespaceFlag(release);
   if (status?.overwrites && !revision) {
-    yield `a sync changes objects that a lost hub deployed only with --revision; see "convoy diff ${name}${flag}"`;
+    yield `this Release would change objects that a previous Convoy installation deployed, so a sync applies it only with --revision; see "convoy diff ${name}${flag}"`;
   }
   if (!revision || isRenderName(revision)) return;
   const { helm, substitute } = spec.render;
   if (helm?.valuesRepository || helm?.valuesFrom?.length || substitute?.variablesFrom?.length) {
-    yield `${revision} identifies only one input of the Render, and the other inputs use their current values; ` +
+    yield `${revision} identifies only one input of the Render. Values from other repositories, ConfigMaps or Secrets are read as they are now; ` +
       `to deploy exactly what you reviewed, use the command that "convoy diff ${name}${flag}" prints`;
   }
   if (status?.next && !helm?.valuesRepository && !matchesRevision(status.next.revision, revision)) {
-    yield `the pending revision is ${status.next.revision}; nothing new is deployed unless the fetch finds ${revision}`;
+    yield `the pending revision is ${status.next.revision}; nothing new is deployed unless this sync finds that the source is now at ${revision}`;
   }
 }
 

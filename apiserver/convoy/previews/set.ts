@@ -116,7 +116,11 @@ export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, sna
     const takeover = describeTakeover(before, target.step, clusters);
     if (takeover) warn(takeover);
     const restored = listNames(selectMembers(set, [target.step], members).filter(getRestoreState));
-    if (restored) warn(`these restored Releases may run a newer revision than the backup has recorded: ${restored}`);
+    if (restored) {
+      warn(
+        `these Releases were restored from a backup and may run a newer revision than the backup has recorded: ${restored}`,
+      );
+    }
     steps = listApprovedSteps(set, target.step).filter((one) => steps.includes(one) || one === target.step);
   }
   if (ctx.isDryRun && (action === "sync" || action === "unpause")) {

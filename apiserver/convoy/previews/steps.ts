@@ -32,7 +32,7 @@ import type { PreviewContext } from "./context.ts";
 export function* listPinWarnings(set: ReleaseSet, { step, revision, expiresAt }: StepPin): Iterable<string> {
   const { revision: current, ownClusters } = listSteps(set)[step - 1] ?? {};
   if (set.spec.strategy.commits === "Follow") {
-    yield "with spec.strategy.commits: Follow, a pin holds only the configuration, so new commits are still deployed";
+    yield "with spec.strategy.commits: Follow, a pin holds only the set's configuration and not the commit, so new commits are still deployed";
   }
   if (ownClusters === 0) return;
   const gap = isNewerRevision(set, current, revision) && describeRollbackGap(set, revision);
@@ -57,7 +57,7 @@ export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned 
     yield revision
       ? `cluster ${formatNames(clusters)}: returns to ${
         describeRevision(set, revision, "Deployed")
-      }, which passed there before`
+      }, which was rolled out successfully there before`
       : `cluster ${formatNames(clusters)}: not affected by the last change, and not rolled back`;
   }
   if (returned.length === 0) return;

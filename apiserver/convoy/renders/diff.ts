@@ -57,7 +57,7 @@ export async function respondWithDiff(
 ): Promise<ServerResponse> {
   const detail = query.get("review");
   if (detail !== null && (!["true", "summary"].includes(detail) || format !== "json")) {
-    throw badRequest('review: must be "true" or "summary", and needs the JSON format');
+    throw badRequest('review: must be "true" or "summary", and can be used only when the diff is requested as JSON');
   }
   const describe = (side: RenderSide): RenderSide & DiffSide => ({ ...side, ...toDiffSide(side) });
   const content = compareRenders(release, describe(from), describe(to));

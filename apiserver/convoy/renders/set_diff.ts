@@ -42,7 +42,9 @@ async function respond(client: KubeClient, authorizer: Authorizer, ctx: ReadCont
     throw badRequest("step and revision are required: pass the step's number and pending.revision");
   }
   const { pending } = listSteps(set).find((status) => `${status.step}` === step) ?? {};
-  if (pending?.revision !== revision) throw notFound(ctx, "the step does not wait for that revision");
+  if (pending?.revision !== revision) {
+    throw notFound(ctx, "the step does not wait for that revision; pass the step's current pending.revision");
+  }
   const items = pending.previewRef ? await getInstallPreviews(client, set, pending.previewRef) : [];
   if (name === null) {
     const list = { apiVersion: API_VERSION, kind: "InstallPreviewList", items };

@@ -107,7 +107,7 @@ export class EtcdBulk {
     const writes = revision - (await this.readState()).revision;
     if (writes <= MAX_UNCOMPACTED_WRITES || await this.#history.tryCompact(NO_REVISION)) return;
     throw new Error(
-      `Cannot migrate to etcd: raising its revision takes ${writes} writes, which could exhaust its quota because the etcd user lacks the permission to compact. ` +
+      `Cannot migrate to etcd: raising etcd's revision to that of the source store takes ${writes} writes, which could exhaust its quota because the etcd user lacks the permission to compact. ` +
         `Migrate as a user with the root role, or first raise the revision with etcdutl snapshot restore --bump-revision ${writes} --mark-compacted`,
     );
   }

@@ -88,7 +88,9 @@ export function openDatabase(file: string): DatabaseSync {
       db = undefined;
       throw new StorageOpenError(
         file,
-        `${formatLostRevisions(lost)}. Restore the matching log if possible. ${formatRecoveryHint(file)}. ` +
+        `${formatLostRevisions(lost)}. Restore the write-ahead log that belongs to this file if possible. ${
+          formatRecoveryHint(file)
+        }. ` +
           `If you intentionally restored an older copy, remove ${file}-using`,
       );
     }

@@ -82,7 +82,7 @@ export function addApprove(program: Command, io: CommandIo): void {
     .option("--waive <check>", "name of a check that the revision does not have to pass; needs --reason")
     .option(
       "--deletion",
-      "approve deleting the Releases of clusters or items that left the set, including their objects and data (DeletionBlocked)",
+      "approve deleting the Releases whose cluster or item the ReleaseSet no longer selects, including their objects and data (DeletionBlocked)",
     )
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: ApproveOptions) => {

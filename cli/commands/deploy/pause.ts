@@ -41,7 +41,7 @@ const EFFECTS: Record<string, string> = {
   Release: "nothing is applied, pruned or uninstalled, and its workloads keep running",
   ReleaseSet: "it no longer changes its Releases, which keep reconciling",
   Cluster: "Convoy sends it no requests, including drift and health checks",
-  Notification: "nothing is sent, and the transitions during the pause are never sent",
+  Notification: "nothing is sent, and state changes during the pause are not sent later either",
 };
 const SOURCE_EFFECT = "it is not fetched, and its Releases stay at the current revision";
 

@@ -66,7 +66,7 @@ const HELP: CommandHelp = {
 /** A running plan role acknowledges a Plan immediately. This allows for a change of the leader. */
 const START_TIMEOUT_MS = 30_000;
 const NOT_STARTED =
-  'no plan role has picked it up. Check with "convoy check" that the controller manager runs that role';
+  'no plan role has picked it up. Run "convoy check" to see whether the controller manager is running with the role "plan"';
 
 export function addPlan(program: Command, io: CommandIo): void {
   addConnectOptions(completeNames(addCommand(program, "plan", HELP), KINDS))
@@ -99,23 +99,23 @@ export function addPlan(program: Command, io: CommandIo): void {
     )
     .option(
       "--entry <path>",
-      "with --local, the folder, file or name of an entry point to plan (repeatable; default: all)",
+      "with --local, the folder, file or name of an entry point to plan, such as a root Argo CD Application or the folder that Flux syncs (repeatable; default: all)",
       collect,
     )
     .option(
       "--with <file>",
-      "with --local, manifests that are not in Git: entry points, Argo CD's clusters and settings, ConfigMaps and Secrets (repeatable)",
+      "with --local, a file of manifests that are not in Git, such as top-level Applications or Kustomizations, Argo CD's cluster Secrets and settings, or other ConfigMaps and Secrets (repeatable)",
       collect,
     )
     .option(
       "--allow-host <host>",
-      "with --local, a host added by the change that may receive your credentials and need not be a public HTTPS server (repeatable)",
+      "with --local, a host to trust. Otherwise, an address that the change adds gets no credentials and must be a public HTTPS server (repeatable)",
       collect,
     )
     .option("--output-dir <dir>", "with --local, a folder for the rendered manifests of the affected applications")
     .option(
       "--plugin <name=tool>",
-      "with --local, an Argo CD config management plugin that only runs Kustomize or Helm, as NAME=Kustomize or NAME=Helm (repeatable)",
+      "with --local, an Argo CD config management plugin to replace with the built-in Kustomize or Helm, as NAME=Kustomize or NAME=Helm (repeatable)",
       collect,
     )
     .option("--kube-version <version>", "with --local, the value of .Capabilities.KubeVersion in charts")
@@ -139,7 +139,7 @@ export function addPlan(program: Command, io: CommandIo): void {
     )
     .option(
       "--check",
-      "exit with 0 if the change passes the check, 1 if it would fail, and 2 if it could not be checked now",
+      "exit with 0 if the plan finds no failure, 1 if the change would fail, and 2 if it could not be checked now",
     )
     .option("--timeout <seconds>", "time limit, in seconds or as a duration such as 10m", "300")
     .action(async (argument: string | undefined, options: PlanOptions) => {

@@ -139,7 +139,7 @@ async function describeLaterSteps(
     status?.steps?.some(({ revision, ownClusters }) => !revision && ownClusters)
   );
   if (!unfinished?.length) return undefined;
-  return `note: these ReleaseSets have yet to create the Releases of a step: ${
+  return `note: these ReleaseSets have a step whose Releases are not created yet: ${
     formatNames(unfinished.map(keyOf))
   }. ${REPEAT}`;
 }

@@ -53,7 +53,7 @@ const HELP: CommandHelp = {
     "Reapply the current revision of several Releases": "convoy sync -l env=prod --no-fetch",
     "Fetch, and wait until the newest commit has passed a step": "convoy sync releaseset/web --step staging --wait",
     "Fetch a repository for everything that uses it": "convoy sync gitrepo/apps",
-    "Review and continue the Releases of a hub that was rebuilt without a backup": "convoy sync --rebuilt -A",
+    "Review and deploy the waiting changes after reinstalling Convoy without a backup": "convoy sync --rebuilt -A",
   },
 };
 
@@ -75,15 +75,15 @@ export function addSync(program: Command, io: CommandIo): void {
     )
     .option(
       "--revision <revision>",
-      "Render name, commit, digest or version to approve for deployment. Use it with syncPolicy Manual, with --override-freeze, after a rollback or on a rebuilt hub. Only a Render name, which convoy diff prints, excludes later changes to the values and the spec",
+      "Render name, commit, digest or version to approve for deployment. Use it with syncPolicy Manual, with --override-freeze, after a rollback or on a rebuilt hub. To approve exactly the manifests that you reviewed, pass the Render name that convoy diff prints. The other forms also approve later changes to the values and the spec",
     )
     .option(
       "--confirm-prune",
-      "confirm a prune that removes a ReleaseSet or exceeds spec.maxPrune or spec.hub.maxDelete, deleting the objects and their data (PruneBlocked)",
+      "confirm a blocked prune (PruneBlocked), which deletes the objects and their data. A prune is blocked if it removes a ReleaseSet, or exceeds spec.maxPrune or spec.hub.maxDelete",
     )
     .option(
       "--prune-held",
-      "prune the objects that are being kept because another Release may take them over; this deletes their data",
+      "stop waiting for another Release to take over the objects removed from this one, and prune them; this deletes their data",
     )
     .addOption(
       new Option(
@@ -201,7 +201,7 @@ export function addSync(program: Command, io: CommandIo): void {
             }).catch((error) => {
               if (requested.spec.hub && requested.spec.source.git) {
                 io.printError(
-                  `note: a sync waits for all children. To wait only for the children that your commit changes, run "convoy wait ${requested.metadata.name} --revision COMMIT"`,
+                  `note: a sync waits for all Releases and ReleaseSets that this Release applies. To wait only for those that your commit changes, run "convoy wait ${requested.metadata.name} --revision COMMIT"`,
                 );
               }
               throw error;

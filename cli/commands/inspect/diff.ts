@@ -83,7 +83,7 @@ const KINDS = [RELEASES, RELEASE_SETS];
 
 const HELP: CommandHelp = {
   group: "inspect",
-  summary: "Compare Renders, live objects and local files",
+  summary: "Compare rendered manifests, live objects and local files",
   examples: {
     "Show drift": "convoy diff web",
     "Show what the last rollout changed": "convoy diff web --from previous --revision applied",
@@ -95,19 +95,19 @@ const HELP: CommandHelp = {
 export function addDiff(program: Command, { print, printError, clock }: CommandIo): void {
   addConnectOptions(completeNames(addCommand(program, "diff", HELP), KINDS))
     .description(
-      "Compare two states of a Release, by default the applied Render and the live objects. " +
+      "Compare two states of a Release, by default the applied Render (a stored snapshot of its rendered manifests) and the live objects. " +
         "For a Release that only observes or waits for a sync, the default is the live objects and the pending Render. " +
         "With --from live, it shows what a rollout would do to the cluster. " +
         "For a ReleaseSet, it shows the commits, images and diffs that its steps wait for, with equal diffs grouped. " +
         "The command changes nothing and masks Secret data. " +
-        "It reads the live objects through the hub, or else with the Cluster's credentials. " +
+        "It reads the live objects through Convoy's API server, or else directly with the Cluster's credentials. " +
         "If neither is possible, it warns and reports the last observed drift. " +
         "It exits with 0 if there are no differences, 1 if there are, and 2 if the comparison failed or is incomplete.",
     )
     .argument("<name>", "name of a Release, or releaseset/NAME")
     .option(
       "--from <revision>",
-      "old side: live (objects on the cluster), applied (last fully applied Render), previous (the Render before applied), latest (most recent rollout, even if unfinished; in a ReleaseSet, the newest revision's preview while it waits), next (waiting to roll out), a Render digest prefix or a revision (default: applied)",
+      "old side: live (objects on the cluster), applied (last fully applied Render), previous (the Render before applied), latest (most recent rollout, even if unfinished; if a newer revision of the Release's ReleaseSet is waiting, the preview of that revision), next (waiting to roll out), a Render digest prefix or a revision (default: applied)",
     )
     .option(
       "--revision <revision>",

@@ -94,7 +94,7 @@ export function addHistory(program: Command, io: CommandIo): void {
 function describeMissingRollouts(release: Release): string | undefined {
   const { convert } = release.spec.render;
   if (convert) {
-    return `these are conversions of the repository, which deploy none of the applications that ${
+    return `these rollouts only convert the repository to Releases, and deploy none of the applications that ${
       TOOL_NAMES[convert.tool]
     } still manages`;
   }

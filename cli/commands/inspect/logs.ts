@@ -56,8 +56,8 @@ export function addLogs(program: Command, { print, printError, clock }: CommandI
     .description(
       "Print container logs from a Release's target cluster. By default these are the logs of its failed or running " +
         "hooks, or else of its unhealthy workloads, or else of all its workloads. " +
-        "They are read through the hub, which requires get on releases/objects and releases/log, " +
-        "or else with the Cluster's credentials. Logs are not masked.",
+        "They are read through Convoy's API server, which requires the get permission on releases/objects and releases/log, " +
+        "or else directly with the Cluster's credentials. Logs are not masked.",
     )
     .argument("<release>", "name of the Release", createNameParser("Release"))
     .argument("[object]", "hook, workload or Pod of the Release, as NAME or KIND/NAME")

@@ -34,7 +34,7 @@ const HELP: CommandHelp = {
   summary: "Show what is wrong, why, and what to run next",
   examples: {
     "List the problems in all namespaces": "convoy status -A",
-    "List the Releases that are stopped or do not follow their source":
+    "List the Releases that are stopped, pinned or behind their source":
       "convoy status -A --state stopped,pinned,behind",
     "Show where your commit is, and what it waits for": "convoy status --revision HEAD",
     "Explain one Release": "convoy status web",
@@ -54,12 +54,12 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
     )
     .option(
       "--state <states>",
-      `comma-separated states or flags that limit the report: ${STATE_WORDS.join("|").toLowerCase()}`,
+      `comma-separated states to filter the report by: ${STATE_WORDS.join("|").toLowerCase()}`,
     )
     .addOption(
       new Option(
         "--revision <commit>",
-        "commit whose progress to show for each application that it changes: a hash or, in a Git checkout, a name such as HEAD",
+        "commit hash or, in a Git checkout, a name such as HEAD; shows how far each application that the commit changes has deployed it",
       ).conflicts(["state", "selector"]),
     )
     .option("-o, --output <format>", "output format: table|wide|json|yaml; wide omits nothing", "table")

@@ -35,7 +35,7 @@ export function addTree(program: Command, { print, printError, clock }: CommandI
   addTargetOptions(addConnectOptions(completeNames(addCommand(program, "tree", HELP), RELEASES_OR_SETS)))
     .description(
       "Show a Release's hooks and objects in the order of a rollout, with their health and drift. " +
-        "Each workload also shows its Pods, if you may get releases/objects or can read the target cluster. " +
+        "Each workload also shows its Pods, if you have the get permission on releases/objects or can read the target cluster. " +
         "For a ReleaseSet, show its steps and their Releases.",
     )
     .argument("<release>", "name of the Release, or releaseset/NAME")

@@ -35,7 +35,7 @@ const ACTIONS = {
   Suspend: "Scale a Release's workloads to zero and suspend its CronJobs. To stop only reconciling, use `convoy pause`",
   Resume: "Undo `convoy suspend` or `convoy retire`. To undo `convoy pause`, use `convoy unpause`",
   Rollback: "Roll a Release back to an earlier Render that has succeeded, and pin it until `convoy unpin`. " +
-    "For a ReleaseSet, roll back one step or all of them. The undone change is held back until you deploy a fix or name the fixed revision with `convoy unpin --revision`",
+    "For a ReleaseSet, roll back one step or all of them. To end the rollback, push a commit that fixes the problem, and pass it to `convoy unpin --revision`. If the pin ends otherwise, revisions that still have the rolled-back change are held back",
   Retire: "Delete a Release's objects from its cluster, but keep the Release and its history",
 } as const;
 
@@ -139,7 +139,7 @@ export function addLifecycle(program: Command, io: CommandIo): void {
     addStepOption(command, "to roll back")
       .option(
         "--revision <revision>",
-        "commit, version, image tag or Render name of an earlier successful rollout in convoy history (default: the most recent of these rollouts)",
+        "commit, version, image tag or Render name of an earlier successful rollout in convoy history (default: the last successful rollout before the current one)",
       )
       .option("--for <duration>", "duration after which a ReleaseSet's pin expires, such as 2h (default: no expiry)");
   }

@@ -68,7 +68,7 @@ export function addPin(program: Command, io: CommandIo): void {
       .option("-o, --output <format>", `output format: ${FORMATS.join("|")}`, "name");
   command(
     "pin",
-    "Pin a Release to a retained Render, so that it ignores new revisions of its source. " +
+    "Pin a Release to a Render (a stored snapshot of its rendered manifests), so that it ignores new revisions of its source. " +
       "A pinned step of a ReleaseSet gets its revision immediately, without waiting for earlier steps, approval, checks or windows.",
   )
     .option(
@@ -90,11 +90,11 @@ export function addPin(program: Command, io: CommandIo): void {
   command(
     "unpin",
     "Remove the pin of a Release, or of a ReleaseSet's steps, so that new revisions are deployed again. " +
-      "After a rollback, name the fix with --revision.",
+      "After a rollback, pass the revision that fixes the problem with --revision.",
   )
     .option(
       "--revision <revision>",
-      "commit, version or ID of the fix that ends a rollback; the fix and later revisions must still pass the usual gates, and older revisions are discarded",
+      "commit, version or ID of the revision that fixes the problem after a rollback. It and later revisions still need their approvals and checks; older revisions are discarded",
     )
     .action(async (args: string[], options: PinOptions) => {
       if (options.revision === "") throw new UsageError("Cannot unpin: the value of --revision is empty");

@@ -297,7 +297,7 @@ async function findHold(
   for (const { metadata } of held) {
     const release = await ignoreNotFound(client.get<Release>(RELEASES, metadata, { signal }));
     if (!release || !isHeldFromSet(readReleaseState(release))) continue;
-    return `Release "${metadata.name}" is held, so it does not get the pinned revision: see "convoy status ${metadata.name}"`;
+    return `Release "${metadata.name}" is held (paused, pinned, stopped, retired or being deleted), so it does not get the pinned revision: see "convoy status ${metadata.name}"`;
   }
   return undefined;
 }

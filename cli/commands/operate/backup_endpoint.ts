@@ -44,7 +44,10 @@ export function addEndpointFlags(command: Command): Command {
       .option("--context <name>", "kubeconfig context to use (default: the current context)")
       .addOption(direct("--data-dir <dir>", "data directory of a stopped server, to use instead of an API server"))
       .addOption(direct("--storage <storage>", "store to use instead of an API server: sqlite:FILE or etcd:URL,…"))
-      .option("--encryption-provider-config <file>", "EncryptionConfiguration of the server that is or was backed up"),
+      .option(
+        "--encryption-provider-config <file>",
+        "EncryptionConfiguration with the keys of the server that the backup comes from",
+      ),
   );
 }
 

@@ -62,13 +62,13 @@ export function addRun(program: Command, print: Print): void {
     .option(
       "--workers <n>",
       "maximum number of concurrent reconciles per loop (default: 64 for the release and cluster roles and 8 for " +
-        "the others, plus one for each reconcile that blocks for more than 2 seconds)",
+        "the others; this default grows by one for each reconcile that blocks for more than 2 seconds)",
     )
     .option(
       "--workers-per-cluster <n>",
       "maximum number of concurrent reconciles per loop and target cluster; " +
         "kept below --workers where possible, so that one cluster cannot occupy every worker " +
-        "(default: 2; without --workers, up to half of the workers while the cluster keeps up)",
+        "(default: 2; if --workers is not set, a cluster that responds quickly gets up to half of the workers)",
     )
     .option("--resync <seconds>", "interval in seconds at which unchanged objects are reconciled again", "600")
     .option(
@@ -103,20 +103,22 @@ export function addRun(program: Command, print: Print): void {
     )
     .option(
       "--local-cluster <name>",
-      "name of a Cluster for the host cluster, created in the system namespace if missing",
+      "name under which to register the cluster that Convoy runs in; the Cluster is created in the system namespace if missing",
     )
     .option("--token-file <file>", 'CSV file of static bearer tokens, one per line: token,user,uid,"group1,group2"')
     .option("--kubeconfig-out <file>", "output path of the administrator's kubeconfig (default: DATA-DIR/kubeconfig)")
     .option(
       "--issue <identity=file>",
-      `identity (${Object.keys(IDENTITIES).join("|")}) and output path of a kubeconfig ` +
+      `identity (${
+        Object.keys(IDENTITIES).join("|")
+      }) to issue a kubeconfig for, and the file to write; it authenticates ` +
         "with a client certificate (repeatable)",
       collect,
       [],
     )
     .option(
       "--issue-token <identity=file>",
-      `identity (${TOKEN_IDENTITIES.join("|")}) and output path of a kubeconfig ` +
+      `identity (${TOKEN_IDENTITIES.join("|")}) to issue a kubeconfig for, and the file to write; it authenticates ` +
         "with a ServiceAccount token, which is refreshed in FILE.token (repeatable)",
       collect,
       [],

@@ -55,8 +55,8 @@ export function addBootstrap(program: Command, io: CommandIo): void {
         `the ServiceAccount ${HUB_SERVICE_ACCOUNT} that it acts as. Without --git, use the repository of this checkout: ` +
         `check the access token in $${TOKEN_VARIABLE}, store it in a Secret, and write the manifests for you to push, ` +
         "including a Notification for plans on pull requests. With --git, use a directory that is already pushed. " +
-        "With --from, the root instead converts an Argo CD or Flux repository at every commit, to Releases that only " +
-        "observe. It reads the entry point from the cluster, and writes nothing there or into the checkout. " +
+        "With --from, the root Release instead converts an Argo CD or Flux repository at every commit, to Releases that only " +
+        "observe. It reads the top-level Application or Kustomization from the cluster, and writes nothing there or into the checkout. " +
         "The command can be run again. It never commits or overwrites a file.",
     )
     .argument("[name]", "name of the root Release (default: fleet, or with --from the Cluster's name)")
@@ -75,23 +75,23 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     .option("--no-plans", "do not set up plans on pull requests or commit statuses")
     .option(
       "--branch <name>",
-      "branch to follow (default: the repository's default branch, or with --from the entry point's)",
+      "branch to follow (default: the repository's default branch, or with --from the branch that Argo CD or Flux follows)",
     )
     .option(
       "--path <dir>",
-      "directory in the Git repository (default: hub/ when writing the manifests, otherwise the repository's root). With --from, the folder of the entry point (default: found on the cluster)",
+      "directory in the Git repository (default: hub/ when writing the manifests, otherwise the repository's root). With --from, the folder of the top-level Application or Kustomization (default: found on the cluster)",
     )
     .option("--secret <name>", "Secret with the credentials for the repository")
     .option("--decryption-secret <name>", "Secret with the keys for files that SOPS encrypted")
     .option(
       "--cluster <name>",
-      "Cluster for all objects outside Convoy's API group, as NAME or NAMESPACE/NAME (default: they go to the hub too). With --from, the Cluster on which the tool runs",
+      "Cluster for all objects outside Convoy's API group, as NAME or NAMESPACE/NAME (default: they are applied to Convoy's own API server). With --from, the Cluster on which Argo CD or Flux runs",
     )
     .option("--target-namespace <name>", "namespace on --cluster for objects that do not specify one")
     .addOption(
       new Option(
         "--all-namespaces",
-        "let the directory manage every namespace, which grants it access to all Secrets of the hub",
+        "let the root Release apply objects in every namespace, which gives it access to all Secrets in Convoy's API server",
       )
         .conflicts("rbac"),
     )
@@ -110,7 +110,7 @@ export function addBootstrap(program: Command, io: CommandIo): void {
   command
     .option(
       "--plugin <name=tool>",
-      "with --from argocd, a config management plugin that only runs Kustomize or Helm, as NAME=Kustomize or NAME=Helm (repeatable)",
+      "with --from argocd, a config management plugin to replace with the built-in Kustomize or Helm, as NAME=Kustomize or NAME=Helm (repeatable)",
       collect,
     )
     .option(
@@ -120,7 +120,7 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     .option("--target-kubeconfig <file>", "with --from, your own kubeconfig for the cluster");
   addChangeOptions(command, {
     wait:
-      "wait until the directory is rolled out (default, unless its files have yet to be pushed, or only the token or the branch changes)",
+      "wait until the directory is rolled out (on by default; off if you still have to push its files, or if the command changes only the token or the branch)",
   })
     .option("--no-wait", "do not wait until the directory is rolled out")
     .action(async (argument: string | undefined, options: BootstrapOptions) => {

@@ -90,7 +90,7 @@ async function readRequest(argument: string | undefined, options: FromOptions): 
   const name = argument ?? deriveRootName(cluster.name);
   if (!/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(name) || name.length > MAX_NAME) {
     throw new UsageError(
-      `Cannot name the root "${name}": use up to ${MAX_NAME} lowercase letters, digits and "-", ` +
+      `Cannot name the root Release "${name}": use up to ${MAX_NAME} lowercase letters, digits and "-", ` +
         "because it becomes the suffix of each application's name",
     );
   }
@@ -205,11 +205,13 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   const previous = existing?.spec.source.git?.repository;
   if (previous && previous !== source.name) {
     io.printError(
-      `note: the previous source is kept. If no other root uses it, delete the GitRepository and any Notification named "${previous}"`,
+      `note: the previous source is kept. If no other root Release uses it, delete the GitRepository and any Notification named "${previous}"`,
     );
   }
   if (options.wait === false) {
-    return io.printError(`Next: "convoy status${suffix}" shows the applications as they are compared.`);
+    return io.printError(
+      `Next: "convoy status${suffix}" shows each application once it has been compared with the cluster.`,
+    );
   }
   // An existing source may not have fetched the newest commit.
   if (existing) {
@@ -249,7 +251,7 @@ async function readStoredObjects(client: KubeClient, { metadata, spec }: Release
   const objects = restoreTexts(settings, Object.fromEntries(values));
   if (!hasEntryValue(objects)) return objects;
   throw new Error(
-    `Secret "${key.name}" lacks a value of the entry point, and the entry point is no longer on the cluster: restore the Secret`,
+    `Secret "${key.name}" lacks a value of the Argo CD or Flux object that deploys the repository, and that object is no longer on the cluster: restore the Secret`,
   );
 }
 
@@ -266,7 +268,7 @@ function checkExisting({ metadata, spec }: Release, { name, tool, cluster, urls 
     : !convert.urls.some((url) => urls.map(normalizeUrl).includes(normalizeUrl(url))) && `follows ${convert.urls[0]}`;
   if (!difference) return;
   throw new Error(
-    `Release "${name}" already exists, and ${difference}. Name the new root: convoy bootstrap NAME --from …`,
+    `Release "${name}" already exists, and ${difference}. Give the new Release another name: convoy bootstrap NAME --from …`,
   );
 }
 
@@ -288,7 +290,7 @@ async function readCluster(api: ApiConnection, { namespace, name }: Request["clu
 
 function describeReadOnly({ metadata }: Cluster, lacksClusterSecrets: boolean): string {
   const clusters = lacksClusterSecrets
-    ? " Argo CD's other clusters are in Secrets too: to convert their applications, repeat this command with --target-context."
+    ? " Argo CD stores its other clusters in Secrets: to convert their applications, repeat this command with --target-context and a context that may read Secrets."
     : "";
   return `Cluster "${metadata.name}" is read-only. Plans have no dry runs, so they miss what the cluster would reject. ` +
     `Applications that need one of its Secrets are not compared.${clusters}`;
@@ -328,14 +330,15 @@ async function splitSettings(
   const { settings, values, readable, lacking = [] } = await extractEntryValues(found, live.objects, async () => {
     const files = checkout ?? await cloneRepository(stack, remote, found.revisions.find((name) => name !== "HEAD"));
     if (files) return await readRepository(files, io.clock);
-    const problem = "git cannot clone the repository, so it is not known which values of the entry point are in Git";
+    const problem =
+      "git cannot clone the repository, so it is not known which values of the top-level Argo CD or Flux objects are already in Git";
     if (isDeploying) {
       throw new Error(
         `Cannot update Release "${name}", which deploys applications: ${problem}. Run this command in a checkout`,
       );
     }
     io.printError(
-      `warning: ${problem}. All of these values are hidden in a Secret. If an application is missing or differs from the cluster, run this command in a checkout`,
+      `warning: ${problem}. Their values are treated as sensitive, and are stored in a Secret. If an application is missing or differs from the cluster, run this command in a checkout`,
     );
   }, isDeploying);
   // Send an empty list, because a merge patch without the field would keep its old entries.
@@ -348,7 +351,7 @@ async function splitSettings(
   }
   for (const place of lacking) {
     io.printError(
-      `warning: ${place} stays hidden, although a template or a setting needs its value. ` +
+      `warning: ${place} is not in Git and stays hidden in a Secret, although a template or a setting needs its value. ` +
         "To switch the applications that depend on this value, move it to Git",
     );
   }
@@ -401,7 +404,7 @@ async function exportObjects(request: Request, options: FromOptions, io: Command
     live = await readToolObjects(client, tool, io.clock).finally(close);
   } else if (!request.path) {
     throw new UsageError(
-      "Cannot export without an entry point: pass its folder with --path, or its cluster with --target-context",
+      "Cannot export without an entry point (the top object that deploys the repository): pass its folder with --path, or its cluster with --target-context",
     );
   }
   const entries = new EntryPoints(request, live);

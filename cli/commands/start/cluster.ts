@@ -147,7 +147,9 @@ async function registerCluster(
   const clusterId = await readClusterId(target).catch(failOn("target"));
   const other = describeOtherCluster(hub, clusterId);
   if (other && !flags.replace) {
-    throw new Error(`${other}; use another --name, or pass --replace to install its Releases on the context's cluster`);
+    throw new Error(
+      `${other}; use another --name, or pass --replace to point the Cluster to this context and install its Releases there`,
+    );
   }
   if (other) {
     printError(`note: ${other}. Convoy installs its Releases on the new cluster, and leaves the old one as it is`);

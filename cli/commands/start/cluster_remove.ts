@@ -65,7 +65,7 @@ export function addClusterRemove(cluster: Command, io: CommandIo): void {
         .conflicts(["targetContext", "targetKubeconfig"]),
     );
   addDeletionOptions(addConnectOptions(command), {
-    wait: "wait until each object is deleted, as the command always does",
+    wait: "has no effect: the command always waits until each object is deleted",
   }).action((argument: string, options: Options) => {
     const { name } = parseName(argument, [CLUSTERS]);
     return withConnection(
@@ -95,7 +95,9 @@ async function removeCluster(
   const kept: string[] = [];
   const ref = cluster?.spec.kubeconfigSecretRef;
   if (ref && ref.name !== credentials?.secret.metadata.name) {
-    kept.push(`Secret ${key.namespace}/${ref.name} and its access, which "convoy cluster add" did not create`);
+    kept.push(
+      `Secret ${key.namespace}/${ref.name} and the account that it logs in to, which "convoy cluster add" did not create`,
+    );
   }
   const sharers = credentials ? await findSharers(client, key, credentials) : [];
   if (credentials && sharers.length > 0) {

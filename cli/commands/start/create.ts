@@ -79,7 +79,7 @@ export function addCreate(program: Command, io: CommandIo): void {
       const source = buildSource(options, undefined);
       await withConnection(options, io.clock, async (api) => {
         const release = await createRelease(api, describeRelease(api, name, source, options), options, io);
-        const alternative = `or run "convoy wait ${name}" to accept the current revision`;
+        const alternative = `or run "convoy wait ${name}" to wait for the current revision instead of the newest`;
         if (options.wait) io.print(await waitForCreated(api, release, { ...options, alternative }, io));
       });
     });

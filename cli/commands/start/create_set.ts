@@ -89,7 +89,10 @@ export function addCreateSet(create: Command, io: CommandIo): void {
       "--soak <duration>",
       `time for which a cluster must stay healthy before promotion to the next cluster (default: ${DEFAULT_SOAK})`,
     )
-    .option("--root <name>", "Release whose directory gets the file (default: the one that reads this repository)")
+    .option(
+      "--root <name>",
+      "root Release into whose directory the ReleaseSet is written (default: the one that reads this repository)",
+    )
     .option("--dry-run", "print the files without writing them or checking the chart's repository")
     .action(async (name: string, options: CreateSetOptions) => {
       if (!/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(name)) {

@@ -30,12 +30,14 @@ export function reportAssumptions(conversion: Conversion, isLive: boolean): void
     specs.some((spec) => getField(spec, "deletionPolicy") === "Delete")
   ) {
     conversion.remind(
-      "deleting an Application that has the resources finalizer deletes its objects, even after the takeover. Use convoy switch",
+      "deleting an Application that has the resources finalizer deletes its objects, even after Convoy has taken them over. Use convoy switch",
       "DataLoss",
     );
   }
   if (specs.length > 0) {
-    conversion.remind("a rollout fails after five minutes, unlike a sync: raise spec.timeout for slow applications");
+    conversion.remind(
+      "a rollout fails after five minutes, unlike a sync in Argo CD: raise spec.timeout for slow applications",
+    );
   }
   if (specs.some((spec) => getField(spec, "prune"))) {
     conversion.remind(
@@ -67,7 +69,7 @@ export function reportRenderAssumptions(
   const type = getField(spec, "source", "chart") ? "Helm" : getField(spec, "render", "type");
   if (type ? type === "Helm" : local.some((path) => isFile(join(path, "Chart.yaml")))) {
     conversion.remind(
-      "with keepGenerated, a chart's generated passwords stay, unlike in Argo CD",
+      "with keepGenerated, a chart's generated passwords keep their values on upgrades, unlike in Argo CD",
     );
   }
 }

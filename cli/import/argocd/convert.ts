@@ -116,7 +116,7 @@ export class Converter {
         if (this.#results.get(child)?.some((release) => converted.includes(release))) continue;
         this.importer.report.addNote(
           child,
-          "later sync waves do not wait for it, because dependsOn omits ReleaseSets and manual, paused or missing Releases",
+          "later sync waves do not wait for it, because it became a ReleaseSet, a manually synced or paused Release, or no Release",
         );
       }
       if (converted.length > 0) previous = converted;
@@ -124,7 +124,12 @@ export class Converter {
     const outputs = await this.#convert(entry, async (conversion) => {
       const context = this.#createContext(entry, conversion);
       if (entry.object.kind === "Application") return this.#convertApplication(entry, conversion, context, earlier);
-      if (earlier.length > 0) conversion.fields.report(WAVE_ANNOTATION, "the Releases do not wait for earlier waves");
+      if (earlier.length > 0) {
+        conversion.fields.report(
+          WAVE_ANNOTATION,
+          "the Releases of the resulting ReleaseSet do not wait for earlier waves",
+        );
+      }
       await convertApplicationSet(
         conversion,
         context,
@@ -199,7 +204,10 @@ export class Converter {
     const until = this.#settings.assessesApplications ? undefined : "Applied";
     const dependsOn = earlier.slice(0, MAX_DEPENDENCIES).map(({ metadata: { name } }) => compact({ name, until }));
     if (earlier.length > MAX_DEPENDENCIES) {
-      fields.report(WAVE_ANNOTATION, `it waits for only ${MAX_DEPENDENCIES} Releases of the previous wave`);
+      fields.report(
+        WAVE_ANNOTATION,
+        `it waits for only ${MAX_DEPENDENCIES} Releases of the previous wave, the limit of spec.dependsOn`,
+      );
     }
     for (const { suffix, spec, folder } of releases) {
       const contents = entry.contents.get(suffix) ?? entry.contents.get("*");

@@ -88,7 +88,7 @@ export function convertProject(conversion: Conversion, name: string, clusters: C
     return spec.report("spec", `${lost}: write a Grant in the namespace of the Clusters`);
   }
   const grantee = createName(["project", name]);
-  spec.report("spec", `${lost} until you move them to the namespace ${grantee}, which receives the Grant`);
+  spec.report("spec", `${lost} until you move them to the namespace ${grantee}, to which the printed Grant applies`);
   for (const [cluster, namespaces] of namespacesByCluster) {
     conversion.add(
       "Grant",

@@ -16,6 +16,9 @@ export async function readUpdateComments({ objects }: Input): Promise<Marker[]> 
 
 export function reportUpdateComments(fields: Fields, markers: readonly Marker[]): void {
   for (const { tool, field } of markers.filter((marker) => isMarkerOf(marker, fields.peek() as JsonObject))) {
-    fields.report(field || "comment", `its comment for ${tool} is lost, so updates stop: add it to the output in Git`);
+    fields.report(
+      field || "comment",
+      `its comment for ${tool} is lost, so updates stop: add the comment to the converted object when you commit it`,
+    );
   }
 }

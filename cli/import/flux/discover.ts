@@ -59,7 +59,7 @@ export async function discover(
     if (entry.isGuessed) {
       const text = `${
         entry.checkout.describe(entry.path)
-      } is taken to be a cluster's entry point, with prune and without patches`;
+      } is assumed to be the top folder that Flux applies to a cluster, with prune and without patches`;
       report.addReminder(text, "Deployment", name);
     }
     // Flux may be installed from files that no Kustomization applies.
@@ -73,7 +73,7 @@ export async function discover(
     clusters.push(cluster);
   }
   if (selected) {
-    report.addReminder(`only the objects that the entry point of ${selected} reaches were read`, "Minor");
+    report.addReminder(`only the objects that Flux deploys to cluster ${selected} were read`, "Minor");
     return clusters;
   }
 
@@ -97,7 +97,7 @@ export async function discover(
   const files = new Map<FluxNode, string>();
   for (const object of written.filter(isLeft)) {
     if (!rest.isUnreached || !isFragment(object.object)) left.push(await withNamespace(object, input.checkouts));
-    else report.addNote(object, "it was skipped, because it has no source and no cluster's entry point reaches it");
+    else report.addNote(object, "it was skipped, because it has no source and no cluster's Kustomizations include it");
   }
   // A folder that a Kustomization names is deployed, even if it could not be built here.
   const targets = written.flatMap(({ object }) => input.checkouts.flatMap((one) => resolveFolder(one, object) ?? []));

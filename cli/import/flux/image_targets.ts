@@ -77,9 +77,15 @@ function findContainers({ node }: Use, format: string, policy: Policy, toFormat:
   }
   const version = format.slice(name.length).replace(`:${policy.selection.tag}@`, ":{tag}@");
   if (!/^(:\{tag\}|(:\{tag\})?@\{digest\})$/.test(version)) {
-    throw new ConversionError("a part of the image's tag or digest is fixed");
+    throw new ConversionError(
+      "a part of the image's tag or digest is written as a literal, and does not come from the policy",
+    );
   }
-  if (!node.content?.isComplete) throw new ConversionError("remote resources may have the same image without a marker");
+  if (!node.content?.isComplete) {
+    throw new ConversionError(
+      "the kustomization's remote resources were not read, and may use the same image without a marker",
+    );
+  }
   const others = tracer.listObjects(node).flatMap((object) => listStrings(object)).filter(isReplaced)
     .filter(({ text }) => normalizeImageName(removeVersion(text)) === policy.image);
   if (others.some(({ text }) => toFormat(text) !== format)) {

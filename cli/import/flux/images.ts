@@ -116,7 +116,7 @@ export class ImageAutomation {
     }
     if (marker.tool !== "Flux") return this.#report(trace);
     if (marker.position !== "Inline" || !marker.policy || !/^(|name|tag|digest)$/.test(marker.part ?? "")) {
-      const text = "Flux does not update a marker inside a string, on a line of its own or in another form";
+      const text = "Flux does not update a marker inside a string, on a line of its own or with an invalid format";
       return this.#note(readers[0]!, `${text} [${locate(trace)}]`, "Minor");
     }
     let automations: FluxNode[] = [];
@@ -191,7 +191,7 @@ export class ImageAutomation {
     if (node.kind === "ImageRepository") this.#registries.set(node, readRegistry(node, conversion));
     else if (node.kind === "ImagePolicy") readSelection(spec);
     else {
-      spec.drop("git.commit.signingKey", "a Release deploys a new image without a signed commit");
+      spec.drop("git.commit.signingKey", "a Release deploys a new image without making a commit, so nothing is signed");
       spec.ignore("");
       conversion.remind(
         "Releases with spec.images deploy new images without a commit, so Git no longer shows the deployed tags",
@@ -212,8 +212,8 @@ function describeOutcomes(tool: string, cause: ConversionError | undefined): { k
   }`;
   if (cause instanceof IdleMarkerError) {
     const kept =
-      `${start}. This cluster's Flux does not update it either. To follow the image, correct that and import again`;
-    return { kept, lost: `${kept}. Until then, the Release has a fixed copy of the value` };
+      `${start}. This cluster's Flux does not update it either. To follow the image, remove that cause and import again`;
+    return { kept, lost: `${kept}. Until then, the Release keeps the current value` };
   }
   const updater = cause ? ", where Flux's image controllers can update it" : "";
   return {

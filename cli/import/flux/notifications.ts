@@ -43,7 +43,7 @@ export async function convertAlerts(
     if (problem) {
       importer.report.addOutOfScope(
         alert,
-        `its alerts end with the switch, because ${problem}`,
+        `its alerts stop when Convoy takes over from Flux, because ${problem}`,
         cluster.label,
         "Alerts",
       );

@@ -142,7 +142,7 @@ async function readEditedFile(objects: ObjectReader, file: Candidate, id: string
   if (stored instanceof Buffer && stored.includes("\r\n")) return withContent(file, raw, id);
   const converted = Buffer.from(raw.toString("latin1").replaceAll("\r\n", "\n"), "latin1");
   if (hashBlob(converted, id) === id) return { ...file, id, read: () => converted };
-  return withoutContent(file, id, "Git converts it when it is added");
+  return withoutContent(file, id, "git add would change its content, for example its encoding");
 }
 
 async function readFilteredFile(git: Checkout, file: Candidate, filter: string, commit: string): Promise<GitEntry> {

@@ -50,7 +50,7 @@ export async function planFollowedStop(
     ...work.notes!,
     ...holds.notes ?? [],
     ...parents.map((parent) =>
-      `Once it is edited for the switch, ${formatTitle(parent)} ignores changes in Git to automated sync and ` +
+      `After the edit that the switch requires, ${formatTitle(parent)} ignores changes in Git to automated sync and ` +
       "finalizers. This also affects the Applications that stay with Argo CD."
     ),
     ...parents.filter((parent) => !isSet(parent) && !readAutomated(parent)).map((parent) =>
@@ -149,7 +149,11 @@ function listOwnRoot(application: Application, { releases }: SwitchContext): str
     objects.some(({ group, kind }) => group === APPLICATIONS.group && kind.startsWith(APPLICATIONS.kind))
   );
   return hasChildren
-    ? [`${formatTitle(application)} is an app of apps that this root does not read. Give it its own root.`]
+    ? [
+      `${
+        formatTitle(application)
+      } is an app of apps whose children this root Release does not read. Follow its source with another root Release (convoy bootstrap --from argocd).`,
+    ]
     : [];
 }
 

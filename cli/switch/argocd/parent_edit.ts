@@ -37,7 +37,8 @@ export function describeParentEdit(
   const additions = listAdditions(family, parent, child).filter(({ items }) => items.length > 0);
   if (additions.length === 0) return undefined;
   const title = formatTitle(parent);
-  const purpose = `Make ${title} ignore the stop of a switched Application. This edit changes no Release.`;
+  const purpose =
+    `Make ${title} ignore the stop of a switched Application, that is, the fields that the switch changes on it. This edit changes no Release.`;
   const [owner] = family.listParents(parent);
   const place = file ?? (owner && (isSet(owner) ? "the cluster" : describeSource(owner)));
   if (!place) {

@@ -95,7 +95,7 @@ export function* listGitChanges(
     ...listCascadeFinalizers(application).map((name) => `the finalizer ${name}`),
   ].join(" and ");
   const remove = (source: string): string =>
-    `Remove ${settings} from ${title} in ${source}, and wait until that is synced. Otherwise a later sync undoes the stop.`;
+    `Remove ${settings} from ${title} in ${source}, and wait until that is synced. Otherwise a later sync resumes the Application in Argo CD.`;
   const other = describeOtherSource(application);
   if (other && settings) yield remove(other);
   for (const parent of findActiveParents(installation, application, selected)) {
@@ -106,7 +106,7 @@ export function* listGitChanges(
     const options = [parent.spec.syncPolicy?.syncOptions, application.metadata.annotations?.[SYNC_OPTIONS]];
     if (options.join().includes("Replace=true")) {
       yield `Remove the sync option Replace=true for ${title} from ${formatTitle(parent)} or from its annotations. ` +
-        "A replacement would undo the stop.";
+        "A replacement would resume the Application in Argo CD.";
     }
   }
   const set = findSet(installation, application);

@@ -27,7 +27,7 @@ export function planRemove(installation: Installation, application: Application,
     set && `the generators of ${formatTitle(set)}`,
   ];
   const gitChanges = sources.filter(Boolean).map((source) =>
-    `Remove ${title} from ${source}, which would create it again. If it then stays or hangs in deletion, run this command again.`
+    `Remove ${title} from ${source}, which would create it again. If Argo CD then does not delete it, or its deletion hangs, run this command again.`
   );
   return { gitChanges, steps };
 }

@@ -49,7 +49,9 @@ export async function planResume(
   return {
     blockers: [
       ...listQueuedSync(application),
-      ...children.map((child) => `${title} would undo the stop of ${formatTitle(child)}. Select its Releases too.`),
+      ...children.map((child) =>
+        `${title} would undo the stop of ${formatTitle(child)}. Select the Releases of that stopped Application too.`
+      ),
       ...automated ? await listHarmfulOptions(installation.client, application, context) : [],
     ],
     notes: [
@@ -82,7 +84,9 @@ export function compare(
           // A parent has restored it, so Argo CD cannot compare without syncing.
           if (context.root) return { done: true };
           return {
-            failed: `Automated sync of ${formatTitle(planned)} is on again. Run the command without --back first`,
+            failed: `Automated sync of ${
+              formatTitle(planned)
+            } is on again. Run the command without --back to turn it off, and then repeat --back`,
           };
         }
         requested = await patchApplication(client, application, {
@@ -149,7 +153,7 @@ function findRisk(
   return `A sync of ${title} would create the Applications ${
     formatNames(removed)
   }, whose objects a Release may manage. ` +
-    "Remove them from its source, or return them first with --back";
+    "Remove them from its source, or first return them to Argo CD with --back";
 }
 
 export function restoreSettings(

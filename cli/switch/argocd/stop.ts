@@ -70,7 +70,7 @@ export function planStop(
   // A refresh with an invalid destination would make the health Unknown, which can stall a parent.
   const disconnects = waiting.length === 0;
   const warning =
-    `Do not sync or delete ${title} in Argo CD. For some minutes, Argo CD may still carry out a sync or a deletion.`;
+    `Do not sync or delete ${title} in Argo CD. For some minutes after the switch, Argo CD may still carry out a sync or a deletion.`;
   const disable = disableSync(installation, application, context);
   return {
     blockers,
@@ -235,7 +235,7 @@ function checkIdle(application: Application, { root }: SwitchContext): Progress<
     return {
       failed: `Another client has changed Application ${keyOf(application)} back, or deleted it. ` +
         (root
-          ? "Check that its parent ignores the stop"
+          ? "Check that its parent ignores changes to its sync policy and finalizers"
           : "Remove spec.syncPolicy.automated and the resources finalizer where the Application is defined"),
     };
   }

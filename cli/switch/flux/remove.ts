@@ -14,7 +14,9 @@ export function planRemove(flux: Connection, graph: FluxGraph, node: FluxNode, c
   const isKept = (other: FluxNode): boolean => !context.selected.has(other.title);
   for (const parent of graph.parents(node).filter(isKept)) {
     if (isSwitched(parent)) {
-      blockers.push(`${parent.title} would create ${title} again if --back resumes it: select its Release too.`);
+      blockers.push(
+        `${parent.title} would create ${title} again if --back resumes that parent: select the parent's Release too.`,
+      );
     } else {
       gitChanges.push(`Remove ${title} from the source of ${parent.title}, and wait until Flux has applied that.`);
     }

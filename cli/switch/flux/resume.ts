@@ -129,13 +129,15 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
     const live = await flux.get(node, signal);
     if (root && live.spec.suspend && await hasLeftGit(flux, node, live)) {
       warn(
-        `${node.title} is no longer in Git, so it stays suspended. Delete it before you add it to Git again. That deletes nothing else`,
+        `${node.title} is no longer in Git, so it stays suspended. Delete it before you add it to Git again. Deleting it deletes no other object`,
       );
       await flux.patch(node, { metadata: { annotations: { [SWITCH_RECORD]: null, [PROBE]: null } } }, signal);
       return { done: true };
     }
     const isSuspended = root && staysSuspended(live);
-    if (isSuspended) warn(`${node.title} stays suspended, as Git says or as it was before the switch`);
+    if (isSuspended) {
+      warn(`${node.title} stays suspended, because it is suspended in Git or was suspended before the switch`);
+    }
     const { releases = [], restore: { annotations, spec } = {} } = readRecord<Restore>(live) ?? {};
     const entries = await readFluxInventory(live, target);
     const manager = isKustomization(node) ? "kustomize-controller" : "helm-controller";

@@ -45,7 +45,7 @@ export function listSideEffects({ objects, forbidden }: Companions, { object }: 
       return `${title} keeps committing, and Convoy deploys its commits. Keep Flux's image and source controllers.`;
     }
     if (kind === "Receiver") {
-      return `${title} keeps triggering only Flux. For Convoy to fetch as fast, add a webhook to Convoy's API server.`;
+      return `${title} keeps triggering only Flux. For Convoy to fetch on each push too, add a webhook to Convoy's API server.`;
     }
     if (kind !== "Alert" || !selects(companion, object)) return [];
     const provider = objects.find(({ kind, metadata }) =>

@@ -138,7 +138,7 @@ export function listEarlyResumes(graph: FluxGraph, node: FluxNode): string[] {
 /** An interrupted way back leaves markers that would keep Convoy from pruning. */
 function withdrawKeepMarkers({ title }: FluxNode, context: SwitchContext): Step {
   return {
-    description: `Remove any keep markers that --back left on the objects of ${title}`,
+    description: `Remove any keep markers (protection against deletion) that --back left on the objects of ${title}`,
     async advance(signal) {
       const target = new Connection(await context.connectToTarget(), context.clock);
       await setKeepMarker(target, context.releases.flatMap(({ objects }) => objects), undefined, signal);

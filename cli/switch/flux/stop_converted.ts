@@ -72,8 +72,10 @@ function* listBlockers(graph: FluxGraph, node: FluxNode, context: SwitchContext)
   const repository = context.root!.spec.source.git?.repository;
   const isForeign = context.releases.some(({ release }) => release.spec.source.git?.repository !== repository);
   if (isForeign && children.length > 0 && !children.some((one) => isSwitched(one) || context.selected.has(one.title))) {
-    yield `${title} applies ${formatNames(children.map(({ title }) => title))} from a source that the root does not ` +
-      "read, so no tool would update them: leave it with Flux, or follow that source with its own root.";
+    yield `${title} applies ${
+      formatNames(children.map(({ title }) => title))
+    } from a source that the root Release does not ` +
+      "read, so no tool would update them: leave it with Flux, or follow that source with its own root Release.";
   }
   const generator = describeGeneratingTool(object);
   // A parent that gets its other settings back still applies nothing.

@@ -138,7 +138,9 @@ function listInheritedHolds(view: PlanSides, subject: Subject): string[] {
     Boolean(observeOnly && convertedFrom && view.objects<Release>("live", "Release").get(owner)?.spec.render.convert);
   const held = edits.filter(({ owner, holds }) => owner !== key && holds.length > 0 && !isBypassed(owner));
   return held.flatMap(({ owner, holds }) =>
-    owner.split("/")[0] === key.split("/")[0] ? holds : "It waits for a held Release in another namespace"
+    owner.split("/")[0] === key.split("/")[0]
+      ? holds
+      : "It waits for a Release in another namespace that is held, for example by a pause"
   );
 }
 

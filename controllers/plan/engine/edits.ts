@@ -74,7 +74,9 @@ export class EditFinder {
       const live = view.objects<Unstructured>("live", object.kind).get(edit.key);
       const unapplied = isEdited(change) ? undefined : findUnapplied(release.status, entryId(object));
       if (unapplied && live && (object.kind === "Release" || object.kind === "ReleaseSet")) {
-        const holds = [`It waits for Release ${release.metadata.name}, which has not applied its manifest`];
+        const holds = [
+          `It waits for Release ${release.metadata.name}, which manages it but has not yet applied its manifest`,
+        ];
         return void found.edits.push({ ...edit, base: live, merged: live, holds });
       }
       if (after && findOutOfScope([after], release, grant !== undefined).size > 0) {
@@ -109,7 +111,7 @@ export class EditFinder {
         object.group === GROUP && (edit.location === view.location || await this.#ownsInHub(source.release, object))
       ) {
         const message =
-          "Its effect on Releases is unknown, because it is applied through a Cluster. Set spec.hub on the Release that applies it";
+          "Its effect on Releases is unknown, because it is applied to the hub as if that were a target cluster. Set spec.hub on the Release that applies it";
         found.notChecked.push({ cause: "Limitation", object, message });
       }
     }
@@ -228,7 +230,9 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
   const isLeftOut = release.status?.unapplied && !(after && hasAppliedObject(release.status, id, getWave(after)));
   // The prediction has no holds if the change leaves the Release as it is.
   const isHeld = prediction.isChanged ? hasHold : !followsSource(readReleaseState(release)) || isLeftOut;
-  const own = isHeld ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
+  const own = isHeld
+    ? [`It waits for Release ${release.metadata.name}, which is held, for example by a pause or a pin`]
+    : [];
   const merged = isDeleted ? null : after;
   const spec = object.kind === "ReleaseSet" ? getField(before, "spec", "template", "spec") : before?.spec;
   const origin = (spec as Partial<Release["spec"]> | undefined)?.convertedFrom;

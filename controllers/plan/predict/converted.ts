@@ -52,7 +52,7 @@ export function reportToolInRemoval(findings: Findings, release: Release, releas
 export function reportLapsedSwitch(findings: Findings, before: Release | undefined, release: Release): void {
   const { lapsedSwitch, tool } = release.spec.convertedFrom!;
   if (!lapsedSwitch || lapsedSwitch === before?.spec.convertedFrom?.lapsedSwitch) return;
-  const cause = "Convoy no longer finds the Application that the switch had stopped";
+  const cause = "Convoy no longer finds the Application that convoy switch had stopped";
   findings.add("Note", undefined, `It returns to ${TOOL_NAMES[tool]}, because ${cause}. ${describeNewSwitch(release)}`);
 }
 

@@ -52,7 +52,7 @@ export async function explainEntryValueUse(
     job.digest !== baseCharts.get(key)?.digest && explainHiddenEffect(new References(), job, baseCharts.get(key), [])
   );
   if (!isInspected && listExpressions(merged, charts).isSubsetOf(listExpressions(base, baseCharts))) return undefined;
-  return "a template may compute with a value of the entry point that a plan does not read. The merge may deploy different " +
+  return "a template may compute with a value of the entry point that is kept in a Secret, which a plan does not read. The merge may deploy different " +
     "values or applications, or hold some applications until you run convoy bootstrap --from again";
 }
 

@@ -125,7 +125,7 @@ export async function predict(
   for (const message of sides.order?.missing ?? []) ctx.findings.addGap("Limitation", undefined, message);
   if (origin) reportDifferences(ctx.findings, ctx.atBase.release, origin);
   if (sides.encryptedFiles.has("Unverified")) {
-    const cause = "a plan uses no cloud or Vault key, and verifies no file with new unencrypted values";
+    const cause = "a plan uses no cloud or Vault key, and does not try to decrypt a file with new unencrypted values";
     ctx.findings.addGap(
       "Limitation",
       undefined,
@@ -234,7 +234,7 @@ async function predictUpdate(
     findings.add(
       "Note",
       undefined,
-      "The base is not deployed, so the consequences include changes that the diff does not show",
+      "The revision before the change is not deployed, so the listed consequences include changes that the diff does not show",
     );
   }
   const isMoved = change.before?.release.spec.render.targetNamespace !== release.spec.render.targetNamespace;
@@ -295,7 +295,11 @@ function replaceBase(
     findings.addGap(isOutage ? "Unavailable" : "Limitation", undefined, `the base cannot be rendered${cause}`);
     return undefined;
   }
-  findings.add("Note", undefined, "The base cannot be rendered, so the diff starts at the deployed Render");
+  findings.add(
+    "Note",
+    undefined,
+    "The revision before the change cannot be rendered, so the diff starts at the deployed manifests",
+  );
   // Without a record, the Render may have values that a chart in a kustomization has generated.
   return { objects: deployed.objects, hiddenSpans: deployed.hiddenSpans };
 }

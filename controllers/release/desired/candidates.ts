@@ -59,7 +59,7 @@ function checkFixIsFetched({ release, status, syncRequest }: CandidateContext): 
   if (!isFetching || !status.next || !findOpenRollback(current) || isRolledBack(current)) return undefined;
   return new Blocked(
     "WaitingForSync",
-    "The Release was rolled back, and waits for its source to be fetched, which may bring a fix",
+    "The Release was rolled back, and waits for its source to be fetched, because the newest revision may fix the failure",
   );
 }
 

@@ -128,7 +128,7 @@ function findSkipReason({ spec }: Unstructured, mask: Redact): string | undefine
   if (spec.paused === true) return "paused";
   if (spec.replicas === 0) return "it has no pods";
   const { type, rollingUpdate } = isObject(spec.updateStrategy) ? spec.updateStrategy : {};
-  if (type === "OnDelete") return "update strategy OnDelete: delete its pods to restart it";
+  if (type === "OnDelete") return "its update strategy is OnDelete: delete its pods to restart it";
   const partition = isObject(rollingUpdate) ? rollingUpdate.partition : undefined;
   return typeof partition === "number" && partition >= Number(spec.replicas ?? 1)
     ? mask(`partition ${partition}`)

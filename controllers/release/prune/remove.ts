@@ -58,7 +58,7 @@ export async function removeEntries(
       const isLeft = outcome.kind === "hold" && entry.namespace !== undefined &&
         entry.namespace === getDisposableNamespace(ctx.release);
       await orphanEntries([entry], ctx, false, isLeft ? { [DELETE_WITH_NAMESPACE]: "true" } : {});
-      removal.orphaned.set(entry, outcome.reason + (isLeft ? "; it stays only as long as its namespace" : ""));
+      removal.orphaned.set(entry, outcome.reason + (isLeft ? "; it will be deleted with its namespace" : ""));
     });
   }
   for (const [entry, outcome] of outcomes) {

@@ -66,6 +66,7 @@ function recordRollbackEnd(builder: StatusBuilder): void {
   const isSuperseded = last?.result === "Succeeded" && Date.parse(last.startedAt) >= Date.parse(finishedAt);
   if (result.status !== "True" && !(result.status === "False" && isSuperseded)) return;
   const outcome = result.status === "True" ? "succeeded" : "failed";
-  const message = `An earlier rollback ${outcome} at ${finishedAt}. It no longer applies, because its pin has ended`;
+  const message =
+    `An earlier rollback ${outcome} at ${finishedAt}. It no longer applies, because the Release is no longer pinned to that revision`;
   builder.set("LifecycleSucceeded", result.status, result.reason, message, result.observedGeneration);
 }

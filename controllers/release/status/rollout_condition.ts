@@ -38,7 +38,7 @@ export function deriveRolloutSucceeded(
   } else if (rollback) builder.set("RolloutSucceeded", "False", rollback.reason, rollback.message);
   else if (waitsForSync && isRolloutSucceeded(status)) {
     // Report Unknown, because `kubectl wait` would mistake True for the result of the newest revision.
-    setUnknown("WaitingForSync", `A new Render has not been synced. The rollout of ${revision} succeeded`);
+    setUnknown("WaitingForSync", `New manifests have not been synced. The rollout of ${revision} succeeded`);
   } else if (verdict?.status === "True" && isFallback) {
     // The success is that of the fallback, so it is reported for an earlier generation. `kubectl wait` ignores such a
     // condition, and therefore does not take the blocked spec for rolled out.

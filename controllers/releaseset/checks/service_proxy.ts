@@ -140,7 +140,9 @@ function describeError(error: unknown): string | undefined {
       : "the cluster is unreachable, or the request timed out";
   }
   const { code } = error;
-  if (code === 401) return "status 401; check the Cluster's credentials, or name the tenant in service.headers";
+  if (code === 401) {
+    return "status 401; check the Cluster's credentials, or, for a multi-tenant Prometheus, set the tenant header in service.headers";
+  }
   if (code === 403) return `status ${code}; the Release's identity needs get on services/proxy`;
   if (code === 404 || code < 400) return `status ${code} without a result; check the name, port and path`;
   return describeQueryError(code) ?? `status ${code}; check that the Service has this port and a ready Pod`;

@@ -38,7 +38,11 @@ export function recordOutage(
   if (plan.status === "True") status.conditions = conditions.filter(({ type }) => type !== HEALTH_OBSERVED);
   else if (isUp ? findCondition(conditions, HEALTH_OBSERVED) : !heartbeats.isStarting) {
     const result = isUp
-      ? { status: "True", reason: "ObserverRecovered", message: "Soak time counts from the end of the outage" } as const
+      ? {
+        status: "True",
+        reason: "ObserverRecovered",
+        message: "Soak time counts from the end of the observer's outage",
+      } as const
       : { status: "False", reason: "ObserverDown", message: "The health loop has no recent heartbeat" } as const;
     status.conditions = setCondition(conditions, { type: HEALTH_OBSERVED, ...result, observedGeneration }, now);
   }

@@ -238,7 +238,7 @@ function observeEmptied(
 
 function describeGuard({ requeueAt, undecided }: Removal): Wait {
   if (requeueAt === undefined && undecided?.size) {
-    return { reason: "WaitingForSuccessor", message: "waits for a new Release, which may be the same application" };
+    return { reason: "WaitingForSuccessor", message: "waits for a new Release, which may take over its objects" };
   }
   return requeueAt === undefined
     ? { reason: "DeletionPaused", message: "waits while the set is suspended or its items are uncertain" }

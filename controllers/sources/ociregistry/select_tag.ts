@@ -56,7 +56,10 @@ function createExtractor({ pattern, extract }: ImagePolicy): (tag: string) => st
     const names: Record<string, number> = expression.namedGroups();
     const index = /^\d+$/.test(name) ? Number(name) : Object.hasOwn(names, name) ? names[name]! : Infinity;
     if (index <= expression.groupCount()) return index;
-    throw invalidPattern("extract", `the pattern has no group "${name}"; write \${NAME} if other text follows a name`);
+    throw invalidPattern(
+      "extract",
+      `the pattern has no group "${name}"; write \${NAME} if other text follows a group's name`,
+    );
   };
   const references = [...extract?.matchAll(GROUP_REFERENCE) ?? []].filter(([text]) => text !== "$$");
   const groups = new Map(references.map(([text, braced, plain]) => [text, findGroup(braced ?? plain!)]));

@@ -10,7 +10,7 @@ import { getCloneUrl } from "./dependencies.ts";
 import { isReady, type PlanFetcher } from "./fetcher.ts";
 
 const OTHER_URL =
-  "has another URL, so it receives the merge only if that URL points to the same repository or a mirror";
+  "has another URL than the GitRepository being planned, so it receives the merge only if that URL points to the same repository or a mirror";
 
 export class MergedRepositories {
   /** @param planned the GitRepository that the Plan names, for which `change` was fetched */

@@ -50,7 +50,7 @@ export async function getRegistryCredentials(
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;
     const subject = `credentials for ${host} from ${command}, as Secret ${values.name} specifies`;
-    const hint = hasStarted ? "; see the log of the source role for the helper's error output" : "";
+    const hint = hasStarted ? "; see the log of Convoy's controller manager for the helper's error output" : "";
     throw new SourceFailure("AuthFailed", `Cannot get ${subject}: ${error.message}${hint}`);
   }
 }

@@ -54,7 +54,10 @@ export function followCanary(
   } else if (isAwaited || hasNewConfig) {
     Object.assign(result, { state: "Progressing", message: "waiting for Flagger to start the analysis of the change" });
   } else if (phase === "Failed" && analysis.isReturn) {
-    Object.assign(result, { state: "Healthy", message: "the workload has returned to the promoted template" });
+    Object.assign(result, {
+      state: "Healthy",
+      message: "the workload has returned to the Pod template that Flagger last promoted",
+    });
   }
   return {
     template,

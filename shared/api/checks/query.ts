@@ -22,7 +22,9 @@ export function validateQuery(query: string): void {
   for (const { source } of findPlaceholders(query)) {
     checkExpressions(source, FIELD);
     if (/(?<![\w.?])(item|vars)\b/.test(source.replace(/'[^']*'|"[^"]*"/g, ""))) {
-      throw invalid("an expression can read only cluster, not item or vars");
+      throw invalid(
+        "an expression can read only cluster, as in cluster.name; the variables item and vars are not available",
+      );
     }
   }
   const masked = maskExpressions(query);

@@ -53,9 +53,12 @@ function* validateOptions(check: StepCheck, soak: string | undefined): Generator
   } else if (check.interval && samples < GAP_INTERVALS) {
     yield [
       "interval",
-      `must allow ${GAP_INTERVALS} samples in the soak of ${soak} after the delay: shorten or remove the interval`,
+      `must allow ${GAP_INTERVALS} samples in the soak of ${soak} after the check's delay: shorten or remove the interval`,
     ];
   } else if (check.maxFailures && check.maxFailures >= samples) {
-    yield ["maxFailures", `must be less than the ${samples} samples of the soak period: lower it, or shorten interval`];
+    yield [
+      "maxFailures",
+      `must be less than the ${samples} samples that the check takes during the soak: lower it, or shorten interval`,
+    ];
   }
 }

@@ -77,7 +77,7 @@ function checkEnvironment(release: Release, grant?: Grant): { denied: string } |
   if (!decryption || decryption.secretRef) return undefined;
   return {
     denied: "A pull request may not decrypt with Convoy's own identity: set render.decryption.secretRef in the " +
-      "ReleaseSet's template, to a key that is used only for such environments",
+      "ReleaseSet's template, to a key that is used only for pull request environments",
   };
 }
 

@@ -12,7 +12,7 @@ export const clusterSpec = withRules(
       key: dataKey().default("kubeconfig").describe("Key of the Secret's data that holds the kubeconfig."),
     }).optional().describe("The Secret that contains the kubeconfig of the target cluster."),
     inCluster: z.boolean().default(false).describe(
-      "Targets the cluster that Convoy runs in, using Convoy's ServiceAccount. Setting it needs the permission to use clusters/in-cluster.",
+      "Targets the cluster that Convoy runs in, using Convoy's ServiceAccount. Setting it needs the RBAC verb use on clusters/in-cluster, granted by a ClusterRoleBinding.",
     ),
     requireGrant: z.boolean().optional().describe(
       "Whether Releases in the Cluster's own namespace also need a Grant to use it.",
@@ -63,11 +63,11 @@ export const clusterStatus = z.object({
       namespace: z.string().describe("Namespace of the object. Empty for cluster-scoped objects."),
       name: z.string().describe("Name of the object."),
       release: z.string().describe(
-        "Namespace and name of the Release that applied the object. It may no longer exist.",
+        "Namespace and name of the Release that applied the object. That Release may no longer exist.",
       ),
     })).describe("The newest 50 untracked objects."),
     unlistedKinds: int(0).optional().describe("Number of kinds that could not be listed across the entire cluster."),
-  }).optional().describe("Objects that have Convoy's owner label but are in no inventory."),
+  }).optional().describe("Objects that have Convoy's owner label but that no ReleaseInventory lists."),
   lastProbeTime: time().optional().describe("Time of the last connectivity check."),
 }).describe("Observed state of the cluster. Written by Convoy.");
 

@@ -17,7 +17,7 @@ export const freezeOverride = z.object({
   id: requiredText(128).describe("Unique ID of the request. Each ID lets one change through the freeze."),
   reason: requiredText(4096).describe("Reason for the override."),
   revision: requiredText(1024).optional().describe(
-    "The source revision or Render that may be deployed. Defaults to the pinned or newest one at the time of the request.",
+    "The source revision or Render that may be deployed. Defaults to the one in spec.pin, or else to the newest revision at the time of the request.",
   ),
   generation: int(1).optional().describe(
     "The only generation of the Release that the override applies to. Set by the API server.",
@@ -32,12 +32,16 @@ export const freezeStatus = z.object({
   by: z.string().optional().describe("The user who last changed the freeze."),
   at: time().optional().describe("Time when the freeze started."),
   continuesRollout: z.boolean().optional().describe(
-    "Whether the last rollout may finish, because it was running when the freeze started or has overridden it.",
+    "Whether the most recent rollout may finish despite the freeze. It may if it was already running when the freeze started, or if an override allowed it.",
   ),
   override: z.object({
     generation: int(1).describe("The generation that is covered."),
-    request: z.string().optional().describe("Value of the sync-requested-at annotation that the override applies to."),
-    revision: z.string().optional().describe("The revision that the override allows, until its Render is known."),
+    request: z.string().optional().describe(
+      "The sync request that the override allows, identified by its value of the sync-requested-at annotation.",
+    ),
+    revision: z.string().optional().describe(
+      "The source revision that the override allows. Once it has been rendered, renderRef identifies it instead.",
+    ),
     valuesRevision: z.string().optional().describe("Revision of spec.render.helm.valuesRepository."),
     images: imageRevisions,
     renderRef: z.string().optional().describe("The Render that the override allows, in addition to the active one."),
@@ -49,4 +53,6 @@ export const recordedOverrides = atomicList(z.object({
   reason: z.string().describe("Reason for the override."),
   by: z.string().optional().describe("The user who made the request."),
   at: time().optional().describe("Time of the request."),
-})).optional().describe("The last 5 overrides of a freeze that started this rollout or changed its objects.");
+})).optional().describe(
+  "The last 5 freeze overrides that allowed this rollout to start, or its objects to be changed, while the Cluster was frozen.",
+);

@@ -10,19 +10,19 @@ export const HUB_SERVICE_ACCOUNT = "convoy-gitops";
 
 export const hub = z.object({
   serviceAccountName: objectName().default(HUB_SERVICE_ACCOUNT).describe(
-    "ServiceAccount in the Release's namespace to impersonate on Convoy's API server. Changing the Release needs the permission to impersonate it.",
+    "ServiceAccount in the Release's namespace to impersonate on Convoy's API server. A user who changes the Release must also be allowed to impersonate this ServiceAccount.",
   ),
   scope: z.enum(["Release", "Fleet"]).default("Release").describe(
-    "What this Release may apply to the hub. Release allows only Releases with the same namespace, Cluster and ServiceAccount, and their sources and inputs. Fleet allows whatever the hub ServiceAccount may write.",
+    "What this Release may apply to Convoy's API server. The scope Release allows only sources, ConfigMaps, Secrets and Releases in its own namespace, and those Releases get no more access than this one. The scope Fleet allows whatever hub.serviceAccountName may write.",
   ),
   maxDelete: numberOrPercent().optional().describe(
-    "Maximum number or percentage of Releases, ReleaseSets, Clusters and hub Namespaces that one rollout may delete or retire without confirmation. Defaults to 0.",
+    "Maximum number or percentage of Releases, ReleaseSets, Clusters and Namespaces on Convoy's API server that one rollout may delete or uninstall. A rollout that exceeds it waits for convoy sync --confirm-prune. Defaults to 0.",
   ),
   excludeFromCheck: atomicList(text(600), 1000).optional().describe(
-    "Applications below this Release that do not fail a Plan's check if they cannot be fetched or rendered, as NAME or NAMESPACE/NAME.",
+    "Releases and ReleaseSets that this Release manages, directly or indirectly, as NAME or NAMESPACE/NAME. A Plan does not fail just because one of them cannot be fetched or rendered.",
   ),
 }).describe(
-  `Applies the objects of Convoy's API group to Convoy's API server. With cluster.name ${HUB_CLUSTER}, all objects go there.`,
+  `Applies rendered objects of Convoy's own kinds to Convoy's API server (the hub) instead of the target cluster. If cluster.name is ${HUB_CLUSTER}, all other objects go to the hub too.`,
 );
 
 export const RELEASE_SCOPE_KINDS: ReadonlySet<string> = new Set([

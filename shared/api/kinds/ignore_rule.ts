@@ -32,7 +32,7 @@ export const ignoreRule = withRules(
     fieldManagers: z.array(fieldManager).min(1).max(20).meta({ "x-kubernetes-list-type": "atomic" }).optional()
       .describe("Field managers whose fields are ignored, in addition to paths."),
     applyChanges: z.boolean().optional().describe(
-      "Lets a rollout write an ignored field when the field's value in the manifest has changed. Other rollouts leave the field alone.",
+      "If true, a rollout that changes an ignored field in the manifest applies the new value. Other rollouts keep the live value.",
     ),
   }),
   {

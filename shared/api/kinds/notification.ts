@@ -33,9 +33,11 @@ const commitStatus = z.object({
       text(63, pattern("^([a-z0-9]([-a-z0-9]*[a-z0-9])?|[*])$", "must be a namespace, or * for all")),
       100,
     )
-      .optional().describe("Further namespaces whose Releases a comment may show, or * for all."),
+      .optional().describe(
+        "Namespaces, besides the Notification's own, whose Releases may appear in a pull request comment. * allows all.",
+      ),
     uiURL: url("^https?://[^/?#]+(/[^?#]*)?$", "must be a URL such as https://convoy.example.com").optional()
-      .describe("Address of the web UI for links. Defaults to that of --ui-url."),
+      .describe("Base URL for links to the web UI. Defaults to the value of convoy run --ui-url."),
   }).optional().describe(
     "Posts the plan of each pull request that the GitRepository lists, as a comment and a status.",
   ),
@@ -45,25 +47,31 @@ export const notificationSpec = withRules(
   z.object({
     type: z.enum(["Slack", "Teams", "Webhook", ...GIT_HOST_TYPES]).describe("The service to notify."),
     secretRef: secretRef.describe(
-      "A Secret with url (Slack, Teams), url and signingKey (Webhook), or token, password or the keys of a GitHub App (GitHub, GitLab, Gitea), and optionally ca.crt.",
+      "The Secret with the destination's address or credentials. Slack and Teams need the key url. Webhook needs url and signingKey. GitHub, GitLab and Gitea need token, password or the keys of a GitHub App. ca.crt is optional.",
     ),
     releases: z.object({
       names: atomicList(objectName(), 1000).optional().describe("Selects Releases by name."),
-      selector: labelSelector.optional().describe("Selects Releases by label, in addition to names."),
+      selector: labelSelector.optional().describe(
+        "Selects Releases by label. A Release is reported if it matches this selector or is listed in names.",
+      ),
     }).optional().describe("The Releases of this namespace to report. Defaults to all."),
     events: set(event(), 6).min(1).default(["Failed", "Degraded", "Unreachable"]).describe(
-      "The transitions to send. The recovery from each selected problem is also sent. Commit statuses ignore this field.",
+      "The state changes (transitions) of Releases to report. For a problem such as Failed, the recovery is also reported. Commit statuses ignore this field.",
     ),
     groupWait: duration().default("30s").describe(
       "How long to wait for another transition before sending a message. The total wait is at most ten times this value.",
     ),
     commitStatus: commitStatus.optional().describe("Required for the types GitHub, GitLab and Gitea."),
     webhook: z.object({
-      body: anyObject().describe("The JSON to post. Its strings can have ${{ }} expressions with vars and item."),
-      perRelease: z.boolean().optional().describe(
-        "Posts one request for each Release, instead of one for each message.",
+      body: anyObject().describe(
+        "The JSON to post. Its strings can contain ${{ }} expressions that read vars (the whole message, as in vars.title) and item (its first Release, as in item.url).",
       ),
-    }).optional().describe("Replaces the body of the type Webhook."),
+      perRelease: z.boolean().optional().describe(
+        "Posts a separate request for each Release, instead of grouping several Releases in one request.",
+      ),
+    }).optional().describe(
+      "A custom request body to send instead of the default one. Allowed only if type is Webhook.",
+    ),
     suspend: z.boolean().default(false).describe("Stops sending. Transitions during that time are never sent."),
   }),
   {
@@ -97,16 +105,18 @@ const message = z.object({
       reason: z.string().describe("Machine-readable reason."),
       message: z.string().describe("Human-readable details."),
       releaseSet: z.string().optional().describe(
-        "Name of the ReleaseSet, if the transition concerns the step that the Release belongs to.",
+        "Name of the Release's ReleaseSet. Set if the transition is that of a whole step of the ReleaseSet.",
       ),
       step: int(1).optional().describe("Number of that step."),
-      versions: z.string().optional().describe("For an approval, the versions of the step and of the one before it."),
+      versions: z.string().optional().describe(
+        "For ApprovalNeeded, the versions that the waiting step runs and those that the previous step has tested.",
+      ),
       commits: atomicList(z.string()).optional().describe(
-        "The newest commits that an approval deploys, or the commit that has failed.",
+        "For ApprovalNeeded, the newest of the commits that would be deployed. For a failure, the commit that failed.",
       ),
       command: z.string().optional().describe("The command that gives the approval."),
       url: z.string().optional().describe("The page of the web UI, if --ui-url is set."),
-    })).describe("Up to 10 of the Releases, or 50 with spec.webhook.perRelease."),
+    })).describe("The Releases with this transition. At most 10 are listed, or 50 with spec.webhook.perRelease."),
   })).describe("The Releases, grouped by transition."),
 });
 
@@ -124,7 +134,7 @@ const retry = z.object({
 const post = commit.extend({
   number: int(1).describe("Number of the pull request."),
   type: z.enum(["Comment", "Plan", "Environment", "Queue"]).describe(
-    "What was posted: the comment, or the commit status of the plan, of the environment, or of the plan in a merge queue.",
+    "What was posted. Comment is the comment with the plan. The others are commit statuses: Plan for the plan, Environment for the pull request's environment, and Queue for the plan of its merge queue entry.",
   ),
   version: z.string().describe("Identifies the reported Plan or state."),
   digest: z.string().optional().describe("Digest of the comment or status that was sent."),
@@ -136,17 +146,23 @@ const post = commit.extend({
 });
 
 const branchCommit = commit.extend({
-  hold: z.string().optional().describe("The reason of the hold that the status names, such as WaitingForApproval."),
+  hold: z.string().optional().describe(
+    "Why the commit's deployment is waiting, as reported in the commit status, such as WaitingForApproval.",
+  ),
   approval: z.string().optional().describe(
-    "The description of a status that waits for an approval. It names the set and the step.",
+    "The text of the commit status while the commit waits for an approval. It names the ReleaseSet and the step.",
   ),
   failure: z.string().optional().describe("The description of a failed status."),
-  refreshes: int(1).optional().describe("How often only that description was updated."),
+  refreshes: int(1).optional().describe(
+    "Number of times that a failed commit status was posted again only to update its text.",
+  ),
   pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status."),
   applications: atomicList(z.string()).optional().describe(
-    "The Releases and ReleaseSets that still decide the status, once they are known.",
+    "The Releases and ReleaseSets that have not deployed the commit successfully yet. Once this is set, only they are checked to update the commit status.",
   ),
-  releases: int(0).optional().describe("With applications, the number of Releases that the commit changes."),
+  releases: int(0).optional().describe(
+    "Number of Releases that the commit changes. Set together with the field applications.",
+  ),
   watchedUntil: time().optional().describe(
     "Time until which a crash can still change the commit's status from success to failure, even after later commits.",
   ),
@@ -155,13 +171,15 @@ const branchCommit = commit.extend({
 export const notificationStatus = z.object({
   observedGeneration: observedGeneration(),
   conditions: conditions().optional(),
-  since: time().optional().describe("Earlier transitions of a newly selected Release are not sent."),
+  since: time().optional().describe(
+    "Time when the Notification was created or its spec last changed. For a newly selected Release, transitions before this time are not sent.",
+  ),
   reported: z.string().optional().describe("The last reported state of each Release, in an internal format."),
   reportedSteps: z.string().optional().describe(
-    "The reported failures and approvals of ReleaseSets, in an internal format.",
+    "The step failures and approval requests of ReleaseSets that were already reported, in an internal format.",
   ),
   pending: message.optional().describe("The message that has not been delivered yet. Later transitions wait for it."),
-  commit: branchCommit.optional().describe("The status of the newest commit that has one."),
+  commit: branchCommit.optional().describe("The newest commit for which a commit status was posted, and that status."),
   earlierCommits: atomicList(branchCommit).optional().describe(
     "The earlier commits whose status can still change, oldest first.",
   ),

@@ -9,18 +9,18 @@ const imageRevision = z.string().max(2600).regex(/^[^@\s]+:\w[\w.-]*@sha(256|512
 export const pinnedInputs = z.object({
   references: text(71, pattern("^sha256-[0-9a-f]+$", "must be the name of a Render: remove the field")).optional()
     .describe(
-      "The Render that stores the data of the hub's ConfigMaps and Secrets for helm.valuesFrom and substitute.variablesFrom.",
+      "Name of the Render that stores a snapshot of the ConfigMaps and Secrets that helm.valuesFrom and substitute.variablesFrom read from Convoy's API server.",
     ),
   chart: text(400, pattern("^[^@]+@sha(256|512):[0-9a-f]+$", "must be VERSION@DIGEST, as in status.source.revision"))
     .optional().describe("VERSION@DIGEST of the chart. Ignored if source.chart.version is another version."),
   dependencies: text(64).optional().describe(
-    "Digest of the chart dependencies and remote bases. The Release does not deploy others.",
+    "Digest of the chart dependencies and remote bases. The Release does not deploy dependencies with a different digest.",
   ),
   images: z.record(z.string(), imageRevision).optional().describe(
     "NAME:TAG@DIGEST of each followed image, by its name in spec.images.",
   ),
 }).optional().describe(
-  "Render inputs that a ReleaseSet fixed for the revision that it rolled out. Without this field, the current inputs are used.",
+  "Inputs of the render, such as Helm values and image tags, that a ReleaseSet pinned when it rolled out a revision to this Release. Without this field, the current inputs are used.",
 );
 
 export type PinnedInputs = NonNullable<z.output<typeof pinnedInputs>>;
@@ -31,7 +31,7 @@ const pinnedArtifact = z.object({
   namespace: z.string().describe("Namespace of the source."),
   artifact: z.string().optional().describe("Name of the chart, or path of the OCI repository."),
   reference: z.string().optional().describe(
-    "The reference of the artifact's entry in the registry's status.artifacts.",
+    "Identifies the version to keep. It equals the field reference of an entry in the registry's status.artifacts.",
   ),
   dependenciesOf: z.object({
     path: z.string().describe("Directory in the artifact."),
@@ -45,7 +45,7 @@ const pinnedArtifact = z.object({
 });
 
 export const pinnedArtifacts = atomicList(pinnedArtifact).optional().describe(
-  "The artifacts and dependencies that the source controllers keep for the retained revisions.",
+  "The artifacts and dependencies that Convoy keeps in storage, because a revision that can still be deployed needs them.",
 );
 
 export type PinnedArtifact = z.output<typeof pinnedArtifact>;

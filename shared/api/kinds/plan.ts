@@ -35,16 +35,18 @@ export const planSpec = z.object({
       symlink: z.boolean().optional().describe("Whether the content is the target of a symbolic link."),
     }),
     MAX_PLAN_FILES,
-  ).optional().describe("Changes that are not pushed, up to 1 MiB. They are added to ref before the merge."),
+  ).optional().describe(
+    "File changes that are not pushed, up to 1 MiB. The plan applies them on top of spec.ref, and then simulates the merge.",
+  ),
   exclude: atomicList(text(600), 1000).optional().describe(
-    "Applications that do not fail the check if they cannot be fetched or rendered, as NAME or NAMESPACE/NAME.",
+    "Releases and ReleaseSets, as NAME or NAMESPACE/NAME. The Plan does not fail just because one of them cannot be fetched or rendered.",
   ),
   pullRequest: int(1).optional().describe("Number of the pull request. Only Convoy can set it."),
   requester: z.object({
     username: z.string().describe("Name of the user."),
     groups: atomicList(z.string()).optional().describe("Groups of the user."),
   }).optional().describe(
-    "The user whose permissions limit the plan. The API server sets it, except for a pull request.",
+    "The user who created the Plan. It covers only the Releases whose diffs this user may read. Set by the API server, except in the Plan of a pull request.",
   ),
 }).describe("The change to plan. It is immutable.");
 
@@ -60,7 +62,9 @@ export const planStatus = z.object({
   ),
   baseCommit: z.string().optional().describe("The commit into which the change was merged."),
   headCommit: z.string().optional().describe("The commit that spec.ref named."),
-  reportRef: z.string().optional().describe("Name of the Render that stores the report. Read it from plans/diff."),
+  reportRef: z.string().optional().describe(
+    "Name of the Render that stores the report. The Plan's diff subresource returns the report.",
+  ),
   completionTime: time().optional().describe("Time when the plan finished."),
 }).describe("Progress and outcome. Written by Convoy.");
 

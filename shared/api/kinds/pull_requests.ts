@@ -21,14 +21,16 @@ export const pullRequestsSpec = z.object({
   ),
   maxAge: duration().optional().describe("Lists a pull request only for this long after its last commit."),
   limit: int(1, MAX_PULL_REQUESTS).default(50).describe(
-    "Maximum number of pull requests. Further ones are skipped, and never replace a listed one.",
+    "Maximum number of pull requests to list. At the limit, additional ones are skipped, and those already listed stay.",
   ),
   secretRef: secretRef.optional().describe(
     "A Secret in the same namespace with token or the keys of a GitHub App, and optionally ca.crt. Defaults to spec.secretRef.",
   ),
   apiURL: apiUrl().optional().describe("Base URL of the API. Defaults to the API of the host in spec.url."),
   repository: repositoryPathSchema().optional().describe("Path of the repository. Defaults to the path in spec.url."),
-}).describe("Lists the open pull requests into the followed branch, for plans and environments. Forks are skipped.");
+}).describe(
+  "Lists the open pull requests that target the branch of this GitRepository, so that Convoy can plan them and ReleaseSets can deploy them. Pull requests from forks are skipped.",
+);
 
 const number = () => int(1).describe("Number of the pull request.");
 
@@ -39,7 +41,9 @@ const pullRequest = z.object({
   labels: atomicList(z.string()).describe("Labels of the pull request, sorted."),
   url: z.string().optional().describe("Web page of the pull request."),
   commitTime: time().optional().describe("Time from which maxAge is counted. Unset without maxAge."),
-  pipeline: int(1).optional().describe("ID of the GitLab pipeline of the head commit that decides the merge."),
+  pipeline: int(1).optional().describe(
+    "ID of the head commit's GitLab pipeline whose result determines whether the merge request can be merged.",
+  ),
 });
 
 const removedPullRequest = z.object({
@@ -61,7 +65,7 @@ export const pullRequestsStatus = z.object({
     "Pull requests that are no longer listed but still have a Release.",
   ),
   handledSyncRequests: atomicList(z.string()).optional().describe(
-    "IDs of recent sync requests. The listing started after each of them, unless the condition reports a failure.",
+    "IDs of the recent sync requests that have been handled. This list of pull requests is newer than each of them, unless the PullRequestsListed condition reports a failure.",
   ),
   skipped: int(1).optional().describe("Number of pull requests that are omitted because of the limit."),
 }).describe("The last successful listing of pull requests. The PullRequestsListed condition reports failures.");

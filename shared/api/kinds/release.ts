@@ -31,7 +31,7 @@ export const releaseSpec = z.object({
   }).describe("The target Cluster. Immutable."),
   clusterWave: int(0, 1_000_000).default(0)
     .describe(
-      "The rollout waits until every Release of this namespace with a lower clusterWave on the same cluster is Applied and Healthy.",
+      "Orders the Releases of this namespace that target the same cluster. A rollout waits until all those with a lower clusterWave are Applied and Healthy.",
     ),
   dependsOn: atomicList(
     z.object({
@@ -63,7 +63,7 @@ export const releaseSpec = z.object({
   interval: duration().default("10m").describe("How often to reconcile the Release when nothing has changed."),
   timeout: duration().default(DEFAULT_ROLLOUT_TIMEOUT).describe("Timeout for one rollout."),
   remediation: z.object({
-    retries: int(-1, 1000).optional().describe("How often to retry a failed rollout. -1 retries without limit."),
+    retries: int(-1, 1000).optional().describe("How many times to retry a failed rollout. -1 retries without limit."),
     rollback: z.boolean().optional().describe("Returns to the last successful Render after the last retry fails."),
   }).optional().describe(
     "What to do when a rollout fails. By default it stays failed until the next revision or sync.",
@@ -92,10 +92,10 @@ export const releaseSpec = z.object({
   ),
   prune: z.boolean().default(true).describe("Deletes objects that were removed from the render."),
   pruneHandover: z.enum(["Wait", "None"]).default("Wait").describe(
-    "With Wait, an object is pruned only after other Releases of the same source have had the chance to take it over.",
+    "Protects objects that move between Releases. With Wait, pruning waits until other Releases of the same source have had the chance to adopt the object. With None, it does not wait.",
   ),
   maxPrune: numberOrPercent().optional().describe(
-    "Maximum number or percentage of objects that one rollout may prune. A larger prune must be confirmed with POST …/sync and prune: confirm.",
+    "Maximum number or percentage of objects that one rollout may prune. A larger prune must be confirmed with convoy sync --confirm-prune.",
   ),
   allowEmpty: z.boolean().default(false).describe("Whether a render without objects may prune everything."),
   deletionPolicy: z.enum(["Delete", "Orphan"]).default("Delete").describe(
@@ -105,16 +105,16 @@ export const releaseSpec = z.object({
     "Time after which an unfinished deletion is reported as failed. Convoy keeps retrying.",
   ),
   desiredState: z.enum(["Running", "Suspended", "Retired"]).default("Running").describe(
-    "Suspended scales workloads to 0 and suspends CronJobs. Retired deletes the objects but keeps the Release and its history. Set by POST …/lifecycle.",
+    "Suspended scales workloads to 0 and suspends CronJobs. Retired deletes the objects but keeps the Release and its history. Set by convoy suspend, convoy resume and convoy retire.",
   ),
   serviceAccountName: objectName().optional().describe(
-    "ServiceAccount to impersonate on the target cluster. Under a Grant, it must be one of the Grant's.",
+    "ServiceAccount to impersonate on the target cluster. If a Grant gives access to the Cluster, it must be listed in the Grant's serviceAccounts.",
   ),
   hub: hub.optional(),
   convertedFrom: convertedFrom.optional(),
   drift: z.object({
     mode: z.enum(["Report", "Correct"]).default("Report").describe(
-      "Report only reports drift. Correct also reapplies drifted objects.",
+      "With Report, drift is only reported. With Correct, drifted objects are also reapplied.",
     ),
     ignore: atomicList(ignoreRule, 100).optional().describe("Fields that are excluded from drift detection."),
   }).default({ mode: "Report" }).describe("Handling of live objects that differ from the render."),
@@ -125,13 +125,15 @@ export const releaseSpec = z.object({
     "Field managers whose fields Convoy takes over, so that fields absent from the manifest are removed. Defaults to those of kubectl apply, Helm, Flux and Argo CD.",
   ),
   retentionPolicy: z.object(retention).optional().describe("Limits on the number and age of retained Renders."),
-  pin: pin.optional().describe("Pins the Release to a Render or a source revision. Set by PUT …/pin."),
+  pin: pin.optional().describe("Pins the Release to a Render or a source revision. Set by convoy pin."),
   mutations: boundedListMap(mutation, 100, "name").optional().describe(
-    "Patches applied to the rendered objects without changing the source. Set by PUT …/mutations.",
+    "Patches applied to the rendered objects without changing the source. Set by convoy mutate.",
   ),
-  lifecycle: lifecycle.optional().describe("The most recently requested lifecycle action. Set by POST …/lifecycle."),
+  lifecycle: lifecycle.optional().describe(
+    "The most recent request made with convoy restart, suspend, resume, rollback or retire.",
+  ),
   freezeOverride: freezeOverride.optional().describe(
-    "Lets the change in the same update deploy while the Cluster is frozen. Setting this field needs the permission to use clusters/freeze-override.",
+    "Allows one change to deploy while the Cluster is frozen. Set it in the same update as that change, or pass --override-freeze to the command. Needs the RBAC verb use on clusters/freeze-override.",
   ),
 }).describe("Desired state of the Release.");
 

@@ -20,19 +20,23 @@ export const convert = z.object({
     "The names under which the tool's objects refer to the followed branch, such as main and HEAD.",
   ),
   objects: atomicList(anyObject(), 2000).describe(
-    "The objects that the tool gets from outside the repository: its first Application or Kustomization, and its settings. They contain no credentials.",
+    "Argo CD or Flux objects that are not in the repository: the top-level Application or Kustomization, and the tool's settings. They contain no credentials.",
   ),
   computed: atomicList(
     z.object({
-      field: text(CONVERTED_LIMITS.text).describe("The tool's object, and the path in its Release's spec.render."),
-      digest: text(12).describe("Identifies what the template produces from the reference."),
+      field: text(CONVERTED_LIMITS.text).describe(
+        "The Argo CD or Flux object as KIND NAMESPACE/NAME, followed by the field's path in the spec.render of its Release.",
+      ),
+      digest: text(12).describe(
+        "Digest of the value that the template produces from the placeholder. A value with this digest is replaced with the correct one from the Secret.",
+      ),
     }),
     2000,
   ).optional().describe(
-    "The fields that a parent's template computes from a hidden value. The root's Secret has their values. Set by convoy bootstrap --from.",
+    "Fields that a template derives from a confidential value, such as a base64-encoded password in an app of apps. Templates see only a placeholder for that value, so the correct results are stored in this Release's Secret. Set by convoy bootstrap --from.",
   ),
   plugins: z.record(z.string(), z.enum(["Kustomize", "Helm"])).meta({ maxProperties: 100 }).optional().describe(
-    "What each config management plugin of Argo CD runs, by its name. Convoy renders such a source with that tool, and runs no plugin. Set by convoy bootstrap --plugin.",
+    "Maps the name of each Argo CD config management plugin to Kustomize or Helm, which Convoy uses instead of running the plugin. Set by convoy bootstrap --plugin.",
   ),
   switched: atomicList(
     z.object({
@@ -40,16 +44,18 @@ export const convert = z.object({
       time: time().describe("When it was switched."),
     }),
     10_000,
-  ).optional().describe("The applications that Convoy deploys. The others only observe. Set by convoy switch."),
+  ).optional().describe(
+    "The applications that Convoy deploys instead of Argo CD or Flux. For the others, it only reports drift and health. Set by convoy switch.",
+  ),
   finished: z.object({
     except: atomicList(objectKey(), 10_000).optional().describe(
-      "The objects that stay with the tool, as KIND NAMESPACE/NAME.",
+      "The applications that Argo CD or Flux continues to deploy, as KIND NAMESPACE/NAME.",
     ),
   }).optional().describe(
-    "Records that the tool's parent Applications or Kustomizations are stopped. Convoy then also deploys their own objects and new applications. Set by convoy switch --finish.",
+    "Records that the parents (the Applications or Kustomizations that create others) are stopped. Convoy then also deploys the parents' remaining manifests, and applications that are added later. Set by convoy switch --finish.",
   ),
   ignoreRestrictions: z.boolean().optional().describe(
-    "Lets applications be switched although Convoy does not enforce the limits that the tool sets for them.",
+    "Allows switching an application to Convoy even if Convoy does not enforce its Argo CD or Flux restrictions, such as those of an AppProject or a ServiceAccount. Set by convoy switch --ignore-restrictions.",
   ),
 }).describe(
   "Converts an Argo CD or Flux repository to Releases and sources at every commit. Set by convoy bootstrap --from. Needs hub and source.git.",
@@ -62,16 +68,16 @@ const patterns = (subject: string, limit: number) =>
 
 export const argocd = z.object({
   application: text(317, forbidPattern("^$|/", "must be the name of an Application")).describe(
-    "Name of the Application, as NAMESPACE_NAME outside Argo CD's namespace. It selects .argocd-source-NAME.yaml.",
+    "Name of the Application, which selects the override file .argocd-source-NAME.yaml. For an Application outside Argo CD's namespace, write NAMESPACE_NAME.",
   ),
   runAllHooks: z.boolean().optional().describe(
     "Runs a chart's install and upgrade hooks on both installs and upgrades, as Argo CD does. It affects only Jobs and Pods, because other hooks always run on both.",
   ),
   hasValuesObject: z.boolean().optional().describe(
-    "Whether helm.values comes from valuesObject, which an override file merges into instead of replacing it.",
+    "Whether helm.values came from the Application's valuesObject. If so, the valuesObject of an override file (.argocd-source*.yaml) is merged into helm.values instead of replacing it.",
   ),
   withoutParameters: anyObject().optional().describe(
-    "A merge patch that removes the Application's parameters from helm.values, for an override file that replaces them.",
+    "A merge patch that removes the Application's Helm parameters from helm.values. It is needed when an override file (.argocd-source*.yaml) replaces those parameters.",
   ),
   kubeVersion: text(63).optional().describe("The version of Kubernetes that charts see instead of the cluster's."),
   apiVersions: atomicList(text(253), 1000).optional().describe(
@@ -97,10 +103,10 @@ export const convertedFrom = z.object({
     "The file or folder of the repository that defines the object.",
   ),
   parents: atomicList(objectKey(), CONVERTED_LIMITS.parents).optional().describe(
-    "The objects that apply or generate it, as KIND NAMESPACE/NAME, starting with the closest.",
+    "The Argo CD or Flux objects that apply or generate this object, as KIND NAMESPACE/NAME, starting with its direct parent.",
   ),
   keptWithout: atomicList(objectKey(), CONVERTED_LIMITS.parents).optional().describe(
-    "If one of these parents is removed from Git, the Release's objects stay on the cluster, regardless of deletionPolicy.",
+    "The entries of parents whose removal from Git leaves the Release's objects on the cluster, regardless of deletionPolicy.",
   ),
   blockers: atomicList(
     z.object({
@@ -110,22 +116,22 @@ export const convertedFrom = z.object({
     CONVERTED_LIMITS.blockers,
   ).optional().describe("Why the application cannot be switched to Convoy."),
   force: z.boolean().optional().describe(
-    "Whether an object is recreated if an immutable field changes, as if each had Flux's annotation force.",
+    "Whether to recreate any object of the Release when an immutable field changes, like spec.force of a Flux Kustomization.",
   ),
   serverSideApply: z.boolean().optional().describe(
-    "Whether the Application or HelmRelease asks for server-side apply. Otherwise its unknown fields are dropped with a warning.",
+    "Whether the Application or HelmRelease asks for server-side apply. If it does not, unknown fields in the manifests are dropped with a warning instead of being rejected.",
   ),
   noTimeout: z.boolean().optional().describe(
-    "Whether the tool sets no time limit. With the default spec.timeout, a hook or a rollout that progresses may then take an hour.",
+    "Whether the Argo CD or Flux object has no timeout. If so, and spec.timeout has its default value, a hook or a rollout that is still making progress may take up to an hour.",
   ),
   trackingLabel: text(317).optional().describe(
     "The label in Argo CD's application.instanceLabelKey, which is not compared with the manifests.",
   ),
   storageNamespace: text(253).optional().describe(
-    "The namespace of Helm's record, if it is neither that of the HelmRelease nor its target.",
+    "The namespace of the Helm release Secrets, if it is neither the HelmRelease's namespace nor its target namespace.",
   ),
   privateConfigMaps: atomicList(text(317), 200).optional().describe(
-    "The ConfigMaps with values or variables that the repository lacks, as NAMESPACE/NAME. Their data counts as Secret data.",
+    "ConfigMaps that supply values or variables but are not in the repository, as NAMESPACE/NAME. Convoy treats their data as confidential, like that of a Secret.",
   ),
   argocd: z.object({
     parentFile: text(CONVERTED_LIMITS.text).optional().describe("The file that defines the closest parent."),
@@ -135,7 +141,7 @@ export const convertedFrom = z.object({
     "The Application's settings in Git, which convoy switch needs to switch it and to undo the switch.",
   ),
   lapsedSwitch: time().optional().describe(
-    "Time of a switch that is no longer in effect. The Application was added back to Git, and was no longer stopped at that time.",
+    "Time of a convoy switch that is no longer in effect. The Application was removed from Git and later added back, and Argo CD had control of it again.",
   ),
   differences: atomicList(text(CONVERTED_LIMITS.text), CONVERTED_LIMITS.differences).optional().describe(
     "Where the Release renders or behaves differently from the tool.",
@@ -150,7 +156,7 @@ export const convertedFrom = z.object({
     }),
     CONVERTED_LIMITS.differences,
   ).optional().describe(
-    "The tool's settings for certain kinds that are not carried over. Each becomes a warning if the Render has such an object.",
+    "Argo CD or Flux settings for specific kinds that Convoy does not apply. Each causes a warning if the Render has an object of an affected kind.",
   ),
   error: text(CONVERTED_LIMITS.text).optional().describe(
     "Why the object cannot be converted. The rest of the spec is that of its last conversion, and no new revision is rendered.",
@@ -158,7 +164,9 @@ export const convertedFrom = z.object({
   inputs: text(64).optional().describe(
     "If error is set, a digest of the object and its files, so that a commit that edits them changes this Release.",
   ),
-}).describe("The Argo CD or Flux object that the Release stands for. Set by a root with render.convert.");
+}).describe(
+  "The Argo CD or Flux object that this Release was converted from. Set by the Release that converts the repository with spec.render.convert.",
+);
 
 export type ConvertSettings = z.output<typeof convert>;
 export type ConvertedFrom = z.output<typeof convertedFrom>;

@@ -23,7 +23,9 @@ const image = withRules(
     registry: objectName().describe("Name of an OCIRegistry in the namespace of the source."),
     repository: repository().describe("Repository path in the registry, such as team/app."),
     semver: version("Selects the highest tag in a version range, such as >=1.2.0 <2.").optional(),
-    order: z.enum(["Alphabetical", "Numerical"]).optional().describe("Selects the last tag in this order."),
+    order: z.enum(["Alphabetical", "Numerical"]).optional().describe(
+      "How to sort the tags. The highest tag is selected, unless descending is set.",
+    ),
     tag: tag().optional().describe("Follows the digest of one tag, such as stable."),
     pattern: nonEmpty(512).optional().describe("For semver and order: a regular expression that the tags must match."),
     extract: nonEmpty(128).optional().describe(
@@ -33,7 +35,9 @@ const image = withRules(
     replaces: nonEmpty(512).optional().describe(
       "Image name in the manifests, without a tag. Defaults to the name of the followed image, unless assign is set.",
     ),
-    assign: atomicList(assignment, 20).optional().describe("Chart values and variables that receive the selection."),
+    assign: atomicList(assignment, 20).optional().describe(
+      "Chart values and variables that are set to the selected tag, or to the text in format.",
+    ),
     useDigest: z.boolean().optional().describe(
       "Whether containers reference the image by its digest in addition to its tag. Defaults to true.",
     ),

@@ -10,69 +10,83 @@ const pods = z.object({
   instance: z.string().describe("Short digest that changes when the workload is recreated or restarted."),
   replicas: int().describe("Number of Pods that the workload wants."),
   phase: z.enum(["Untested", "Settling", "Stable"]).describe(
-    "Untested until the Pods of the template are ready, then Settling until they have stayed up for 30 seconds.",
+    "Stability of the Pods. Untested until the Pods of the current template are ready, Settling until they have stayed up for 30 seconds, and then Stable.",
   ),
   startedBy: z.string().optional().describe(
-    "The Render whose rollout started the Pods. Set as long as a fault would fail that rollout.",
+    "The Render whose rollout started the Pods. Set as long as a crash or a loss of readiness would fail that rollout.",
   ),
   isEdited: z.boolean().optional().describe(
-    "Whether the template changed after the unfinished rollout had applied it.",
+    "Whether the live Pod template was changed while the rollout that had applied it was still running.",
   ),
   isRestarted: z.boolean().optional().describe(
-    "Whether a Restart or Resume action started Pods that have yet to stay up.",
+    "Whether convoy restart or convoy resume started the Pods, and they have not reached the phase Stable yet.",
   ),
-  isScaled: z.boolean().optional().describe("For a ReleaseSet, whether an autoscaler has set the number of Pods."),
+  isScaled: z.boolean().optional().describe(
+    "Whether an autoscaler has set the number of Pods. Recorded only if the Release belongs to a ReleaseSet.",
+  ),
   lost: z.object({
     message: z.string().describe("Names the nodes."),
     generation: z.number().describe("Generation of the workload whose Pods were read."),
   }).optional().describe("Set if the workload has Pods on nodes that have stopped reporting."),
   settlesAt: time().optional().describe("Expected end of the phase Settling."),
   readyAt: time().optional().describe(
-    "Time on the cluster's clock when all Pods were ready. Earlier restarts do not count.",
+    "Time on the cluster's clock when all Pods were ready. Container restarts before this time are ignored.",
   ),
   fault: z.string().optional().describe(
     "A crash, a restart or a Pod that was not ready in time. This field is cleared once the Pods have stayed up again.",
   ),
   restart: z.string().optional().describe(
-    "A container exit that does not count as a fault yet. The Pods must stay up again after it.",
+    "A container exit that is tolerated for now, and so is not recorded in the field fault. The Pods must prove stable again after it.",
   ),
   endsItself: z.boolean().optional().describe(
-    "Whether the Pods of an accepted version exit by themselves within ten minutes. If so, the Pods of a new version may exit too.",
+    "Whether the Pods of the last successfully rolled out version routinely exit within ten minutes. If so, such exits are also tolerated in a new version.",
   ),
   isDown: z.boolean().optional().describe("Whether no Pod is ready. That time does not count toward a soak period."),
-  revision: z.string().optional().describe("The revision of the ReleaseSet that led to the assessed Render."),
+  revision: z.string().optional().describe("The ReleaseSet revision that produced the Render in assessedRenderRef."),
   unchanged: z.object({
-    since: time().describe("Start of the first rollout that has not changed the workload and has yet to pass."),
-    failingPods: int().optional().describe("Number of Pods that were down or in a crash loop before then."),
-    restarts: z.boolean().optional().describe("Whether its containers crashed every few minutes before then."),
-    problem: z.string().optional().describe("The last problem that was not counted against the revision."),
+    since: time().describe(
+      "Start time of the earliest rollout that left this workload unchanged and has not succeeded yet.",
+    ),
+    failingPods: int().optional().describe(
+      "Number of Pods that were down or in a crash loop before the time in since.",
+    ),
+    restarts: z.boolean().optional().describe(
+      "Whether the workload's containers crashed every few minutes before the time in since.",
+    ),
+    problem: z.string().optional().describe(
+      "The last problem that was tolerated because the workload was no worse than before the rollout.",
+    ),
   }).optional().describe(
-    "Set if the revision has not changed the workload. Its health then counts against the revision only if it gets worse.",
+    "Set if the revision being rolled out does not change this workload. The workload then fails the rollout only if its health gets worse.",
   ),
   isTolerated: z.boolean().optional().describe("The workload is not healthy, but no worse than before the rollout."),
   runs: z.object({
     result: z.enum(["Succeeded", "Failed"]).optional().describe(
-      "Succeeded if any run since readyAt has succeeded, and Failed if all that ended have failed or could not start.",
+      "Succeeded if any Job of the CronJob has succeeded since pods.readyAt. Failed if all Jobs that ended since then have failed or could not start.",
     ),
     problem: z.string().optional().describe("A run that has failed or could not start."),
     failingSince: time().optional().describe(
-      "Start of a run that has failed under a version that passed, if none has succeeded since.",
+      "Start time of a failed Job of a CronJob version whose rollout had succeeded. Cleared when a later Job succeeds.",
     ),
     passed: z.object({
-      from: time().optional().describe("When that version arrived, on the cluster's clock."),
+      from: time().optional().describe("When that version of the CronJob was deployed, on the cluster's clock."),
       until: time().describe("When it was replaced."),
-    }).optional().describe("The last version that passed. Its runs can end after it has been replaced."),
+    }).optional().describe(
+      "The period in which the last successfully rolled out version of the CronJob was deployed. Its Jobs can end after this period.",
+    ),
   }).optional().describe("The results of a CronJob's runs."),
   analysis: z.object({
     spec: z.string().optional().describe("The Canary's status.lastAppliedSpec."),
     result: z.string().describe("The Canary's phase, and the time when it entered that phase."),
     promoted: z.string().optional().describe("Digest of the template that Flagger has promoted."),
-    isReturn: z.boolean().optional().describe("Whether the workload has returned to that template since the result."),
+    isReturn: z.boolean().optional().describe(
+      "Whether the workload was reverted to the Pod template that Flagger last promoted, after the Canary entered the phase in result.",
+    ),
   }).optional().describe(
     "The last result of a Flagger Canary. While pods.phase is Untested, the result predates the change.",
   ),
   isRoutine: z.boolean().optional().describe(
-    "The workload is not healthy, but no Pod has a fault, as during a scale-up.",
+    "The workload is not healthy because of routine activity, such as a scale-up, and not because its Pods are failing.",
   ),
   unknown: z.string().optional().describe("Why it is not known whether the Pods run and stay up."),
 });
@@ -87,38 +101,44 @@ const entry = z.object({
     "The Render that contains the object. If unset, the Release no longer manages the object.",
   ),
   observedRenderRef: z.string().optional().describe(
-    "The Render that an observe-only Release compares the object with. Results refer to it as NAME:observed.",
+    "The Render that the object is compared with if the Release has spec.observeOnly. assessedRenderRef and drift.checkedRenderRef then refer to it as NAME:observed.",
   ),
   wave: int().optional().describe("The wave in which the object is applied."),
   unchanged: z.boolean().optional().describe(
-    "The manifest is the same as in the Render that was last assessed. Set for Jobs with a TTL, which then do not run " +
-      "again, and in Releases with several waves.",
+    "Whether the manifest is the same as in the last Render whose health was assessed. Recorded only for Jobs with a TTL, so that they do not run " +
+      "again, and for the objects of Releases with several waves.",
   ),
   stale: z.boolean().optional().describe(
     "Whether the object was removed from the render. It awaits pruning, or is protected from it.",
   ),
   removedSet: z.string().optional().describe(
-    "For a Release that a parent prunes without having applied it, the name of the removed ReleaseSet that it belonged to.",
+    "Set if the object is a Release that is being pruned because its ReleaseSet was removed from the render. The value is the name of that ReleaseSet.",
   ),
   keepsObjects: z.boolean().optional().describe(
-    "For a Release that a parent prunes without having applied it, whether its objects stay on their cluster.",
+    "For a Release that is being pruned with its ReleaseSet (see removedSet), whether the objects that it deployed stay on their cluster.",
   ),
   state: z.enum(healthStates).optional().describe("Health of the object."),
   message: z.string().optional().describe("Explanation of the health state."),
   cause: z.string().optional().describe("Why the Pods of an unhealthy workload are failing. The message includes it."),
-  isStarting: z.boolean().optional().describe("Whether that cause is a probe that still has time to pass."),
+  isStarting: z.boolean().optional().describe(
+    "Whether the field cause describes a failing probe that still has time to pass.",
+  ),
   hasOutdatedPods: z.boolean().optional().describe(
     "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
   ),
   isPromoting: z.boolean().optional().describe(
-    "Whether later waves wait because the object is a ReleaseSet that runs its steps, Flagger or Argo Rollouts delays it on purpose, or a lost node blocks its update.",
+    "Whether later waves are waiting for a gradual or blocked update of this object. That happens while a ReleaseSet runs its steps, Flagger or Argo Rollouts delays the update, or an unreachable node blocks it.",
   ),
-  isTimed: z.boolean().optional().describe("Whether the wait of Flagger or Argo Rollouts ends without a user."),
+  isTimed: z.boolean().optional().describe(
+    "Whether Flagger or Argo Rollouts will continue the update by itself, without waiting for a user.",
+  ),
   promotedAt: time().optional().describe("When isPromoting last ended. The rollout's timeouts count from then."),
   lastHealthy: z.object({
     uid: z.string().describe("UID of the object."),
     generation: z.number().describe("Generation of the object."),
-  }).optional().describe("The version of the object that was last Healthy. It distinguishes an outage from an update."),
+  }).optional().describe(
+    "The UID and generation that the object had when it was last Healthy. They show whether it became unhealthy with or without an update.",
+  ),
   pods: pods.optional().describe(
     "The observed state of a workload's Pods. In a ReleaseSet's Releases, it is also set for CronJobs and custom objects.",
   ),
@@ -126,7 +146,7 @@ const entry = z.object({
     time: time().describe("Time when the problem ended."),
     cause: z.string().describe("The problem."),
   }).optional().describe(
-    "The last problem since the rollout that was not routine activity. It restarts a soak period.",
+    "The last health problem since the rollout, not counting routine activity such as a scale-up. It restarts the soak period of the ReleaseSet's step.",
   ),
   assessedRenderRef: z.string().optional().describe("The Render for which the health state was assessed."),
   drift: z.object({
@@ -140,11 +160,11 @@ const entry = z.object({
       "Paths of fields that were added manually, for example with kubectl. They are not drift.",
     ),
     estimated: z.boolean().optional().describe(
-      "The observed object was compared without a dry run, because the credentials may not patch it.",
+      "Whether the object was compared without a dry run, because the Release has spec.observeOnly and no permission to patch the object.",
     ),
     template: z.string().optional().describe("Digest of the live Pod template that was compared, as in pods.template."),
     verifiedSettings: z.string().optional().describe(
-      "Digest of the settings under which the watched object matched its manifest. A rollout can skip applying the object only if this is set.",
+      "Digest of the Release's settings, such as ignore rules, at the time when the object matched its manifest. Set only while Convoy watches the object for changes. A rollout can skip applying the object only if this is set.",
     ),
     checkedRenderRef: z.string().optional().describe("The Render that the live object was compared with."),
   }).optional().describe("Result of the last drift check."),
@@ -162,7 +182,9 @@ const hook = z.object({
   namespace: z.string().optional().describe("Namespace of the hook's object."),
   renderRef: z.string().optional().describe("The Render that contains the hook."),
   run: time().optional().describe("Start time of the rollout or uninstall that the hook last ran for."),
-  startedAt: time().optional().describe("Time when the hook's object was created for that run."),
+  startedAt: time().optional().describe(
+    "Time when the hook's object was created for the rollout or uninstall that the field run identifies.",
+  ),
   waitingSince: time().optional().describe(
     "Time since which the hook has been unable to start. It fails after its timeout.",
   ),
@@ -171,7 +193,7 @@ const hook = z.object({
   state: z.enum(["Running", "Succeeded", "Failed", "Unknown"]).optional().describe("State of the hook."),
   assessedRun: time().optional().describe("The run that state refers to."),
   lostStart: time().optional().describe(
-    "The startedAt of a test whose Pod was evicted or deleted. It is started again.",
+    "If the Pod of a test hook was evicted or deleted, the startedAt of that attempt. The test is then started again.",
   ),
   finishedAt: time().optional().describe("Time when the hook finished."),
   message: z.string().optional().describe("Explanation of the state."),

@@ -74,11 +74,11 @@ const clusterNamespace = label().optional().describe(
 );
 
 const generatedBy = objectName().optional().describe(
-  "The Release whose kustomization generates the object. name then omits the hash suffix, and the object is required.",
+  "The Release whose kustomization generates the ConfigMap or Secret. Omit the hash suffix from the name field. The object must exist, even with optional: true.",
 );
 
 const useName = z.boolean().optional().describe(
-  "Uses the current name of the generated object, with its hash suffix, as the value. key is then ignored.",
+  "Sets targetPath or variable to the generated object's current name, with its hash suffix, instead of to its data. The key field is then ignored.",
 );
 
 /** Returns the rule that an entry with `useName` has a generator, and the field that receives the name. */
@@ -138,7 +138,7 @@ export const render = withRules(
             targetPath: text(250).optional().describe(
               "Uses the key's text as the single value at this path, such as db.password. Do not also set it in values.",
             ),
-            optional: z.boolean().default(false).describe("Ignores this entry if it is not found."),
+            optional: z.boolean().default(false).describe("Skips this entry if the object or the key does not exist."),
           }),
           GENERATED_ON_CLUSTER,
           requireNameTarget("targetPath"),
@@ -156,13 +156,13 @@ export const render = withRules(
         "Warns if the chart's files have changed but its version has not. Flux would not deploy such a change.",
       ),
       keepGenerated: z.boolean().optional().describe(
-        "Which generated values an upgrade keeps: all if true, and none if false. " +
-          "By default, it keeps the random values in Secrets, and renews certificates and the rest.",
+        "Whether an upgrade keeps the values that the chart generates, such as passwords: all if true, and none if false. " +
+          "By default, it keeps the random values in Secrets, and generates certificates and all other values again.",
       ),
     }).optional().describe("Settings for rendering a Helm chart."),
     kustomize: z.object({
       mode: z.enum(["Overlay", "Edit"]).optional().describe(
-        "How the settings reach a kustomization: in an overlay (the default), or by editing it, as Argo CD and Flux do.",
+        "How these settings are applied to the source's kustomization: in an overlay on top of it (the default), or by editing it, as Argo CD and Flux do.",
       ),
       components: atomicList(text(1024), 50).optional().describe(
         "Directories of Kustomize components, relative to the source path.",
@@ -227,7 +227,7 @@ export const render = withRules(
             variable: variableName().optional().describe(
               "Name of the variable that receives the value of key. Defaults to the key.",
             ),
-            optional: z.boolean().default(false).describe("Ignores this entry if it is not found."),
+            optional: z.boolean().default(false).describe("Skips this entry if the object or the key does not exist."),
           }),
           {
             rule: "!has(self.variable) || has(self.key) || (has(self.useName) && self.useName)",
@@ -246,7 +246,7 @@ export const render = withRules(
         "Fails the render if a variable is unset. If false, an empty string is substituted.",
       ),
       strategy: z.enum(["Always", "WithVariables"]).optional().describe(
-        "With WithVariables, nothing is substituted while no variable is set, as in Flux. Defaults to Always.",
+        "Always (the default) substitutes even if no variables are defined. WithVariables then leaves every ${NAME} as it is, as Flux does.",
       ),
       required: atomicList(variableName(), 1000).optional().describe(
         "Variables without which the render fails, even if it does not use them.",
@@ -256,7 +256,7 @@ export const render = withRules(
     ),
     decryption: z.object({
       secretRef: secretRef.optional().describe(
-        "A Secret with age keys (*.agekey), PGP keys (*.asc) or credentials for the sops program. Without it, sops uses Convoy's identity.",
+        "A Secret with age keys (*.agekey), PGP keys (*.asc) or credentials for the sops program. Without it, sops uses the credentials of Convoy's own process.",
       ),
     }).optional().describe("Decrypts files that SOPS encrypted, in memory."),
     targetNamespace: label().optional().describe("Namespace for objects that do not specify one."),

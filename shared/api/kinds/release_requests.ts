@@ -28,7 +28,7 @@ export const pin = withRules(
       "A source revision listed in status.renders.",
     ),
     rollback: z.boolean().optional().describe(
-      "Set by a rollback. The rolled-back Renders stay blocked after the pin ends, until a fix is named or deployed.",
+      "Set by convoy rollback. After the pin ends, the rolled-back Renders stay blocked until a corrected revision is deployed or passed to convoy unpin --revision.",
     ),
     reason: reason(),
     expiresAt: expiresAt(),

@@ -68,10 +68,10 @@ const items = withRules(
         "Selects only the pull requests that have all of these labels.",
       ),
     }).optional().describe(
-      "One independent item for each open pull request, with fields such as number, commit, branch, branchSlug and labels.",
+      "One item for each open pull request, rolled out independently of the others. It has fields such as number, commit, branch, branchSlug and labels.",
     ),
     name: text(1024).optional().describe(
-      "Name of an item, with expressions over item. It identifies the item's Releases. Defaults to item.name.",
+      "Template for each item's name, which identifies the item's Releases. Its ${{ }} expressions can read the item's fields. Defaults to item.name.",
     ),
   }),
   oneOf(["list", "git", "pullRequests"], 1),
@@ -121,13 +121,13 @@ const step = z.object({
     "The clusters that this step selects from. Defaults to all clusters of the ReleaseSet.",
   ),
   upTo: numberOrPercent().default("100%").describe(
-    "Number or percentage of the selected clusters that are updated when the step ends, including those of earlier steps.",
+    "Number or percentage of the selected clusters that must be updated by the end of the step. Those that earlier steps have updated count too.",
   ),
   soak: duration().optional().describe(
     "How long the step's clusters must run the revision, healthy and in sync, before the next step starts. By default, new Pods must stay up for 30 seconds.",
   ),
   approval: z.enum(["None", "Required"]).default("None").describe(
-    "If Required, the step starts only after it is approved with POST …/approve.",
+    "If Required, the step starts only after a user approves it with convoy approve.",
   ),
   checks: atomicList(check, 10).optional().describe("Queries that must pass before the step or during its soak."),
   windows: atomicList(window, 20).optional().describe(
@@ -149,7 +149,7 @@ const pin = withRules(
     step: stepNumber("Number of the pinned step, starting at 1."),
     revision: text(64).describe("A revision listed in status.revisions."),
     rollbackTo: int(0).optional().describe(
-      "Set by a rollback. Each cluster returns to the content that had passed on it at this sequence number. A cluster without such content gets the pin's revision.",
+      "Set by a rollback, to a sequence number in status.revisions. Each cluster returns to the last revision that had passed on it up to that number, or gets the pin's revision if none had.",
     ),
     reason: text(1024).optional().describe("Free-text reason for the pin."),
     expiresAt: time().optional().describe("Expiry time. By default there is none."),
@@ -181,7 +181,7 @@ const strategy = z.object({
     "How long a step waits for a cluster that became unreachable after it was updated.",
   ),
   commits: z.enum(["Step", "Follow"]).default("Step").describe(
-    "Step rolls out new commits, chart versions and OCI artifacts through the steps. Follow updates all clusters at the same time.",
+    "How new commits, chart versions and OCI artifacts reach the clusters. Step: one step after another. Follow: all clusters at the same time.",
   ),
   windows: atomicList(window, 20).optional().describe(
     "Time windows in which updates may start. Updates in progress continue after a window closes.",
@@ -192,7 +192,7 @@ const fields = z.object({
   clusters: withRules(
     clusters.extend({
       namespace: label().optional().describe(
-        "Namespace of the Clusters, by default that of the ReleaseSet. In another namespace, only granted Clusters are selected. Immutable.",
+        "Namespace of the Clusters, by default that of the ReleaseSet. Clusters in another namespace are selected only if a Grant permits their use. Immutable.",
       ),
     }),
     SELECTOR_OR_NAMES,
@@ -227,7 +227,7 @@ const fields = z.object({
     "Whether to keep or delete a Release whose cluster or item is no longer selected.",
   ),
   maxDelete: numberOrPercent().default("10%").describe(
-    "Maximum number or percentage of Releases that onUnmatch may delete. Deleting more, or all, must be confirmed with POST …/approve and deletion: confirm.",
+    "Maximum number or percentage of Releases that onUnmatch may delete. Deleting more, or all, must be confirmed with convoy approve --deletion.",
   ),
   deletionDelay: duration().default("5m").describe(
     "How long the list of unmatched Releases must stay the same before onUnmatch deletes them.",
@@ -260,9 +260,9 @@ const fields = z.object({
       id: text(64).describe("The approved status.unmatched.id."),
       ...approval,
     }).optional().describe("The last deletions that were approved."),
-  }).optional().describe("Recorded approvals. Set by POST …/approve."),
+  }).optional().describe("Recorded approvals. Set by convoy approve."),
   pins: boundedListMap(pin, 21, "step").optional().describe(
-    "Holds steps at a revision, for a rollback or a hotfix. Set by PUT …/pin.",
+    "Holds steps at a revision, for a rollback or a hotfix. Set by convoy pin and convoy rollback.",
   ),
   fixes: boundedListMap(
     z.object({
@@ -273,7 +273,9 @@ const fields = z.object({
     }),
     21,
     "step",
-  ).optional().describe("The fix that has ended each step's last rollback. Set by DELETE …/pin?revision=."),
+  ).optional().describe(
+    "For each step, the revision that a user declared to fix the problem behind its last rollback. Set by convoy unpin --revision.",
+  ),
 }).describe("Desired state of the ReleaseSet.");
 
 export const ENVIRONMENT_PIN_ERROR =
@@ -287,7 +289,7 @@ export const releaseSetSpec = withRules(fields, {
   ok: ({ items, strategy }) => !items?.pullRequests || !strategy.steps?.length,
 }, {
   rule: `${NO_PULL_REQUESTS} || (self.strategy.commits != 'Follow' && self.strategy.onFailure != 'Rollback')`,
-  message: "each pull request runs its head commit: remove strategy.commits: Follow and strategy.onFailure: Rollback " +
+  message: "each pull request runs its head commit: remove strategy.commits=Follow and strategy.onFailure=Rollback " +
     "from a set with items.pullRequests",
   ok: ({ items, strategy }) =>
     !items?.pullRequests || (strategy.commits !== "Follow" && strategy.onFailure !== "Rollback"),

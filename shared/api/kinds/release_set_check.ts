@@ -48,7 +48,7 @@ export const check = withRules(
       "A CEL expression that is true for a passing sample, over value (prometheus) or status and body (http).",
     ),
     interval: duration().optional().describe(
-      "Time between samples, by default 30s. Three intervals without data are a gap.",
+      "Time between samples, by default 30s. After three intervals without a sample, the check reports NoData.",
     ),
     delay: duration().optional().describe("Time at the start of the soak period whose samples are ignored."),
     maxFailures: int(0, 1000).optional().describe(
@@ -69,7 +69,7 @@ export const checkStatus = z.object({
   message: z.string().optional().describe("Details of the result."),
   query: z.string().optional().describe("The Prometheus query, with its expressions expanded for that cluster."),
   worstValue: z.string().optional().describe(
-    "The worst value of the query. While the state stays the same, it is updated up to every 5 minutes.",
+    "The worst value that the query returned. While the state stays the same, this field is updated at most once every 5 minutes.",
   ),
   digest: z.string().optional().describe(
     "Identifies the definition of the check, so that an edit discards the result.",

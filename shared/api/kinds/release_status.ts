@@ -35,10 +35,12 @@ const reads = z.object({
   valuesPaths: atomicList(z.string()).optional().describe("The files that it reads in the values repository."),
   valuesDigest: z.string().optional().describe("Digest of the files of the values repository."),
   releases: atomicList(z.string()).optional().describe(
-    "The Releases that manage its referenced values or its ReleaseSet, as NAMESPACE/NAME.",
+    "The Releases that manage this Release's ReleaseSet or the ConfigMaps and Secrets that it reads, as NAMESPACE/NAME.",
   ),
   hasDependencies: z.boolean().optional().describe("Whether it needs fetched chart dependencies or remote bases."),
-}).optional().describe("What a commit must change to affect the Release. If omitted, every commit is reconciled.");
+}).optional().describe(
+  "What a commit must change to affect the Release. If omitted, every commit triggers a reconcile.",
+);
 
 const count = (qualifier: string) => int(0).describe(`Number of objects ${qualifier}.`);
 
@@ -51,7 +53,7 @@ const retainedRender = {
   size: int(0).describe("Uncompressed size in bytes."),
   objects: count("in the Render"),
   unchangedBy: z.record(z.string(), time()).optional().describe(
-    "For a converted Release, the time of the last update that did not change this Render, for each unmanaged object in references.",
+    "For a Release converted from Argo CD or Flux, the ConfigMaps and Secrets in references that no Release manages. Each has the time of its last update that left this Render unchanged.",
   ),
 };
 
@@ -69,7 +71,7 @@ export type ReleaseVersion = z.output<typeof version>;
 const observedVersions = z.object({
   running: version.omit({ renderRef: true }).describe("The version of the live objects."),
   desired: version.omit({ renderRef: true }).optional().describe(
-    "The version of the observed Render, if the cluster has another one.",
+    "The version that the source specifies, if the cluster runs a different one.",
   ),
 }).describe("For an observe-only Release, the result of the last comparison with the cluster.");
 
@@ -90,19 +92,25 @@ const healthSummary = z.object({
   missing: count("that do not exist on the cluster"),
   unknown: count("that cannot be assessed"),
   unverified: count("among the healthy ones whose status no health rule recognizes").optional(),
-  promoting: count("that hold later waves for a ReleaseSet, Flagger or Argo Rollouts").optional(),
+  promoting: count("that delay later waves because a ReleaseSet, Flagger or Argo Rollouts is still promoting a change")
+    .optional(),
   tolerated: count("that are not healthy, but unchanged and no worse than before the rollout").optional(),
-  recovering: count("that are degraded without a new fault so far, as after an eviction").optional(),
-  undeployed: count("that are children and may not have deployed their spec to every cluster").optional(),
+  recovering: count("that are degraded but may recover by themselves, as after an eviction").optional(),
+  undeployed: count("that are Releases or ReleaseSets and may not have deployed their spec to every cluster yet")
+    .optional(),
 }).describe("Object counts by health state.");
 
 const objectPositions = (qualifier: string) =>
   atomicList(int(0)).optional().describe(`Positions in objects of those that ${qualifier}.`);
 
 const removedChild = {
-  path: z.string().optional().describe("For a removed child, its directory in Git."),
-  failedAt: z.string().optional().describe("For a removed child, the last commit that had failed in it."),
-  succeededAt: z.string().optional().describe("For a removed child, the last commit that it had rolled out."),
+  path: z.string().optional().describe("For a removed Release or ReleaseSet, its directory in Git."),
+  failedAt: z.string().optional().describe(
+    "For a removed Release or ReleaseSet, the last commit that it failed to deploy.",
+  ),
+  succeededAt: z.string().optional().describe(
+    "For a removed Release or ReleaseSet, the last commit that it rolled out.",
+  ),
 };
 
 const changeLog = z.object({
@@ -120,13 +128,17 @@ const changeLog = z.object({
     rejected: objectPositions("could not be applied as of this commit"),
     refusal: z.string().optional().describe("Why the first rejected object could not be applied."),
     error: z.string().optional().describe("The start of the render error that it introduced."),
-    isUnrendered: z.boolean().optional().describe("Whether its changes are unknown until a commit can be rendered."),
+    isUnrendered: z.boolean().optional().describe(
+      "Whether the commit could not be rendered, so that its changes are unknown until a later commit can be.",
+    ),
     isUnknown: z.boolean().optional().describe("Whether it may have changed any object."),
     isTogether: z.boolean().optional().describe(
       "Whether the commit's changes cannot be distinguished from those of adjacent commits.",
     ),
   })).describe("The commits that have changed an object or could not be rendered, oldest first."),
-}).describe("For a parent, what each of the branch's last 1,000 commits has changed in its Render.");
+}).describe(
+  "For a Release that applies other Releases or ReleaseSets, what each of the branch's last 1,000 commits has changed in its Render.",
+);
 
 /** Each status field has exactly one writer. See docs/development/status-ownership.md. */
 export const releaseStatus = z.object({
@@ -144,7 +156,7 @@ export const releaseStatus = z.object({
     submoduleCommits: z.record(z.string(), z.string()).optional().describe("The commits of those submodules, by path."),
     rollback: z.object({
       id: z.string().describe(
-        "Identifies the rollback. The fix-confirmed annotation has this value once a user has named the fix.",
+        "Identifies the rollback. The fix-confirmed annotation gets this value when a user ends the rollback with convoy unpin --revision.",
       ),
       undone: atomicList(z.object({
         renderRef: retainedRender.renderRef,
@@ -152,7 +164,9 @@ export const releaseStatus = z.object({
       })).optional().describe(
         "Up to 10 Renders that the rollback blocks, newest first. Omitted once the source is reverted.",
       ),
-    }).optional().describe("What a user has rolled back, until the Release rolls out another Render of its source."),
+    }).optional().describe(
+      "What a user has rolled back. Kept until the Release rolls out another Render of its source.",
+    ),
     reads,
   }).optional().describe("The source revision that the Release was last rendered from."),
   otherPaths: atomicList(z.string()).optional().describe(
@@ -163,10 +177,12 @@ export const releaseStatus = z.object({
     revision: z.string().describe("The revision at which the files were read."),
     children: atomicList(z.object({
       object: z.string().describe("The child, as group|kind|namespace|name."),
-      paths: atomicList(z.string()).describe("The files and directories that it and its own children will read."),
-    })).describe("The children that are new, or that move to other files."),
+      paths: atomicList(z.string()).describe(
+        "The files and directories that it will read, together with any Releases that it applies in turn.",
+      ),
+    })).describe("The Releases and ReleaseSets that are new, or that will read different files."),
   }).optional().describe(
-    "For a parent, the paths in its branch that its children will read once their manifests are applied.",
+    "For a Release that applies other Releases or ReleaseSets (its children), the paths in its branch that they will read once their manifests are applied.",
   ),
   renderRef: z.string().optional().describe("Name of the Render that is applied."),
   versions: z.object({
@@ -201,7 +217,7 @@ export const releaseStatus = z.object({
   ),
   failures: atomicList(z.object({
     reason: z.string().describe("The reason with which Applied or RolloutSucceeded has reported it."),
-    message: z.string().describe("The cause, without the objects that are listed next to it."),
+    message: z.string().describe("The cause, without the affected objects, which are in the objects field."),
     objects: atomicList(z.string()).optional().describe(
       "The first 10 rejected or unhealthy objects with this cause, as group|kind|namespace|name.",
     ),
@@ -213,7 +229,7 @@ export const releaseStatus = z.object({
     omittedCommits: int(1).optional().describe("Number of further commits."),
     renderRef: z.string().optional().describe("For a failed rollout, the latest Render that has this failure."),
   })).optional().describe(
-    "The causes of a render error, of a failed rollout and of an unconfirmed prune, up to 5 each. An entry stays during retries, until that step succeeds.",
+    "The causes of a render error, of a failed rollout and of an unconfirmed prune, up to 5 each. An entry stays during retries, until the render, rollout or prune succeeds.",
   ),
   commitLog: commitLog(),
   changeLog: changeLog.optional(),
@@ -229,13 +245,15 @@ export const releaseStatus = z.object({
     valuesRevision,
     images: imageRevisions,
     renderRef: z.string().optional().describe("The approved Render, until its rollout starts."),
-  }).optional().describe("What the last sync request approves, if the Release needs one."),
+  }).optional().describe(
+    "What the last sync request approves, if the Release waits for a manual sync before it rolls out.",
+  ),
   overwrites: z.object({
     renderRef: z.string().describe("Name of the Render that was compared with the cluster."),
     count: int(1).describe("Number of objects that it would change or create."),
     objects: atomicList(z.string()).describe("The first five of them."),
   }).optional().describe(
-    "Set while the first rollout would change objects that are labeled for a Release that the hub does not have. The rollout waits for a sync that names a revision.",
+    "Set while the first rollout would change objects whose owner label names a Release that Convoy does not know, as after the loss of its store. The rollout waits for convoy sync --revision.",
   ),
   observedSince: time().optional().describe(
     "Time since which the Release has only observed its objects. Omitted once it takes them over.",
@@ -244,22 +262,22 @@ export const releaseStatus = z.object({
   appliedOverrides: z.string().optional().describe("Digest of the mutations and the suspension that were applied."),
   appliedGeneration: int(0).optional().describe("Generation that was fully applied. Omitted during an apply."),
   admittedGeneration: int(0).optional().describe(
-    "For a converted Release, the last generation whose Render was not blocked by a hold.",
+    "For a Release converted from Argo CD or Flux, the last generation that was free to roll out, with no pause, pin or other wait blocking it.",
   ),
   appliedSettings: z.string().optional().describe("Digest of the spec fields whose change reapplies all objects."),
   applyingGeneration: int(0).optional().describe("During an apply, the generation that the counts in waves refer to."),
   interruptedBy: z.enum(["Suspend", "Retirement", "Remediation", "Handover"]).optional().describe(
-    "Why the rollout has to start again when the Release continues.",
+    "What interrupted the Release. Its rollout starts again when the interruption ends.",
   ),
   unapplied: atomicList(z.object({
     object: z.string().describe("The object, as group|kind|namespace|name."),
     wave: int().describe("Number of its wave."),
     reason: z.enum(["NotGranted", "Unconfirmed", "Rejected", "Waiting"]).describe(
-      "NotGranted: it exceeds spec.hub or a Grant. Unconfirmed: it exceeds spec.hub.maxDelete. Rejected: the API server refuses it, or it has another owner. Waiting: it is retried.",
+      "NotGranted: spec.hub or a Grant does not permit it. Unconfirmed: it exceeds spec.hub.maxDelete. Rejected: the API server refuses it, or it has another owner. Waiting: it is retried.",
     ),
     message: z.string().describe("The beginning of the explanation."),
   })).optional().describe(
-    "For a parent, up to 100 manifests of the active Render that it cannot apply. Later waves wait for them.",
+    "For a Release that applies other Releases or ReleaseSets, up to 100 manifests of the active Render that it cannot apply. Later waves wait for them.",
   ),
   keptFields: atomicList(z.object({
     object: z.string().describe("The object, as in PersistentVolumeClaim shop/files."),
@@ -269,10 +287,10 @@ export const releaseStatus = z.object({
   ),
   unpruned: z.string().optional().describe("The objects that are not pruned yet, and what each waits for."),
   isPruning: z.boolean().optional().describe(
-    "Set along with unpruned while other deletions are in progress, or while an unpruned object's wait will end without user action.",
+    "Whether pruning continues without user action: other deletions are in progress, or the wait of an object in unpruned will end by itself. Set only with unpruned.",
   ),
   deferredPrune: z.string().optional().describe(
-    "Digest of this Release's postponed deletions. A ReleaseSet's later steps must not delete these objects first. If heldBy is unset, the step cannot pass.",
+    "Digest of the objects that this Release has postponed pruning. Later steps of its ReleaseSet must not delete them before it does. Its step cannot pass meanwhile, unless heldBy is set.",
   ),
   heldBy: atomicList(z.string()).optional().describe(
     "The first 10 Releases and ReleaseSets that the postponed deletions wait for, as KIND NAMESPACE/NAME.",
@@ -314,7 +332,7 @@ export const releaseStatus = z.object({
       images: imageRevisions,
       equalRevisions: atomicList(z.object({ revision: z.string().describe("Revision of the source."), valuesRevision }))
         .optional().describe(
-          "For a parent or a child, other revisions that had the same objects. They are recorded when a commit changes its files, and the history keeps the last 10.",
+          "Other revisions that changed the Release's files but rendered the same objects. Recorded only if the Release applies other Releases or is applied by one. The history keeps the last 10.",
         ),
       commit: commit(),
       changedBy: changedBy(),
@@ -324,17 +342,17 @@ export const releaseStatus = z.object({
         removed: z.boolean().optional().describe("Whether the Render no longer has it."),
         ...removedChild,
       })).optional().describe(
-        "For a parent, its hooks and the objects that differ from the previous rollout. If omitted, any object may differ.",
+        "For a Release that applies other Releases or ReleaseSets, its hooks and the objects that differ from the previous rollout. If omitted, any object may differ.",
       ),
       rejected: atomicList(z.string()).optional().describe(
-        "For a parent, up to 20 objects that could not be applied, as group|kind|namespace|name.",
+        "For a Release that applies other Releases or ReleaseSets, up to 20 objects that could not be applied, as group|kind|namespace|name.",
       ),
       renderRef: z.string().describe("Name of the Render that was rolled out."),
       versions: atomicList(z.string()).optional().describe(
         "Up to three images, new ones first. Set for a chart from a registry, because its revision does not identify its values.",
       ),
       action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(
-        "Determines which Helm hooks run. Install means that no Render was fully applied before, or that the chart has moved. Rollback means that a pin or spec.remediation selected an earlier Render.",
+        "Determines which Helm hooks run. Install means that no Render was fully applied before, or that the Helm release has a new name or namespace. Rollback means that a pin or spec.remediation selected an earlier Render.",
       ),
       retries: int(1).optional().describe("Number of times that spec.remediation retried the rollout."),
       rollbackOf: z.string().optional().describe("For an automatic rollback, the revision that failed."),
@@ -342,19 +360,19 @@ export const releaseStatus = z.object({
         "Whether the rollout returns to content that ran before. If so, pre-rollback hooks are the only Jobs and Pods that run before the workloads.",
       ),
       restoredAction: z.enum(["Install", "Upgrade", "None"]).optional().describe(
-        "For a rollback, the action of the Render's own rollout, or None if its chart has generated new values. It determines which ConfigMap and Secret hooks are restored.",
+        "Determines which ConfigMap and Secret hooks a rollback restores. It is the action with which the Render was originally rolled out, or None if its chart has generated new values since.",
       ),
       argoHooks: z.enum(["All", "ExceptJobs"]).optional().describe(
         "With render.argocd, which of the install and upgrade hooks run regardless of the action.",
       ),
       baseRenderRef: z.string().optional().describe(
-        "For ignore rules with applyChanges, the last Render that was applied completely. For a takeover, the Render in takeoverBase.",
+        "The Render that drift.ignore rules with applyChanges compare with to find changed fields. It is the last completely applied Render, or takeoverBase when the Release takes over from another tool.",
       ),
       skippedHooks: z.array(z.string()).optional().describe(
         "Up to 20 hooks that an upgrade would run, but that were skipped because the rollout returns to an earlier version, as Kind/name.",
       ),
       provenPhases: atomicList(z.string()).optional().describe(
-        "For a takeover that changes no object, the phases whose hooks it skips, because the other tool has left none of them to run.",
+        "The hook phases that the rollout skips because their hooks have already run. Set if the Release takes over from another tool without changing any object.",
       ),
       hooksPending: z.boolean().optional().describe(
         "Whether a Job or Pod among its PreApply and Sync hooks, such as a migration, has not succeeded.",
@@ -380,18 +398,20 @@ export const releaseStatus = z.object({
         "Whether the rollout has succeeded, but still fails if its new Pods do not stay up. Commands that wait keep waiting.",
       ),
       mayKeepFields: z.boolean().optional().describe(
-        "Whether retries of this failed rollout may keep the live values of fields that the cluster cannot change back. Otherwise a sync or a commit is needed.",
+        "Whether a retry of this failed rollout may leave a field at its live value if the cluster cannot change it back. If not, that takes a sync or a new commit.",
       ),
       hadFailed: z.boolean().optional().describe(
-        "Whether the rollout of a parent had failed before its children recovered, possibly through a later commit.",
+        "Whether the rollout had failed before the Releases or ReleaseSets that it applied recovered, possibly through a later commit.",
       ),
       ...cause,
       trigger: cause.trigger.optional().describe("What started the rollout. Earlier versions did not record it."),
       attemptStartedAt: time().optional().describe(
-        "If mutations or the suspension changed during an unfinished rollout, the start of that rollout. Its hooks and its timeout continue.",
+        "Start time of the unfinished rollout that this entry continues, after mutations changed or the Release was suspended or resumed. Hooks and the timeout carry on from that rollout.",
       ),
       operations: atomicList(z.object({ ...cause, time: time().describe("Time when the operation started.") }))
-        .optional().describe("Further changes that were deployed with this rollout, or later without a rollout."),
+        .optional().describe(
+          "Further changes that were deployed with this rollout, and later ones that needed no rollout of their own, such as a drift correction.",
+        ),
     }),
   ).optional().describe(
     "The last 20 rollouts, oldest first. If several have the same Render, one older entry is also kept for each earlier Render, up to 20 Renders in total.",
@@ -457,22 +477,24 @@ export const releaseStatus = z.object({
       inputs: z.object({
         job: z.string().describe("Digest of all inputs."),
         read: z.string().optional().describe(
-          "Digest of all inputs except the API versions that the chart did not ask for.",
+          "Digest of all inputs, including only those of the cluster's API versions that the chart checked for.",
         ),
         source: z.string().describe("Digest of the chart, its values and the render settings."),
         release: z.string().optional().describe("Namespace and name of the Helm release."),
         offline: z.string().optional().describe("Digest of the chart's output without lookups and generated values."),
         upgrade: z.string().optional().describe("For an install: the same digest for the output of an upgrade."),
-        pure: z.boolean().optional().describe("Whether the chart produced it without lookups and generated values."),
+        pure: z.boolean().optional().describe(
+          "Whether the chart produced this Render without lookups and generated values.",
+        ),
       }).optional().describe("The latest inputs of a chart that resulted in this Render. They are not rendered again."),
       chart,
       publicImageParts: z.string().optional().describe(
-        "For a Render with Secret data, one digit for each distinct part of its image references. status.versions shows only the parts marked 1.",
+        "For a Render with Secret data, which parts of its image references status.versions may show. It has one digit for each distinct part, and 1 means shown.",
       ),
       setContent: z.string().optional().describe("Digest of the last spec from a ReleaseSet that yielded this Render."),
       renderedSpec: z.string().optional().describe("Digest of the fields of that spec on which the Render depends."),
       hooksCompleted: z.boolean().optional().describe(
-        "Its rollout succeeded and was reopened by a change of spec.mutations, which runs no hooks.",
+        "Whether the Render's rollout had already succeeded when a change of spec.mutations made it apply again. Its hooks do not run again.",
       ),
       rollout: int(1).optional().describe(
         "Sequence number of the rollout, which charts see as .Release.Revision.",
@@ -496,7 +518,7 @@ export const releaseStatus = z.object({
       "Whether it has only objects that InSync and Healthy do not cover, such as hooks or a chart's crds/.",
     ),
     rolledBack: z.boolean().optional().describe(
-      "Whether it still has the changes that convoy rollback has undone, and therefore waits until a user names the fix.",
+      "Whether it still has the changes that convoy rollback has undone, and therefore waits for convoy unpin --revision.",
     ),
     observed: z.object({
       generation: int(0).describe("The generation of the spec that was rendered."),
@@ -505,7 +527,7 @@ export const releaseStatus = z.object({
     }).optional().describe("For an observe-only Release, what the Render was made from."),
   }).optional().describe("The Render that is pending while the Release is suspended, pinned, observe-only or waiting."),
   takeoverBase: z.object({ renderRef: retainedRender.renderRef, size: retainedRender.size }).optional().describe(
-    "For ignore rules with applyChanges, the Render that was observed when the other tool stopped. The takeover applies later changes of ignored fields.",
+    "The Render that was observed when Argo CD or Flux stopped deploying. When the Release takes over, drift.ignore rules with applyChanges apply the fields that have changed since this Render.",
   ),
   setPreview,
   freeze: freezeStatus,
@@ -515,7 +537,7 @@ export const releaseStatus = z.object({
     images: imageRevisions,
     renderRef: z.string().describe("Name of the Render. It is the active one or the one in next."),
   }).optional().describe(
-    "For a Release that manages Releases, ReleaseSets, ConfigMaps or Secrets, the Render of the newest revision that it has read. Releases that depend on those objects wait for this Render.",
+    "The Render of the newest revision that the Release has read. Set if it manages Releases, ReleaseSets, ConfigMaps or Secrets. Releases that depend on those objects wait for this Render.",
   ),
   overlayIgnoredGeneration: int(0).optional().describe(
     "The last generation at which render.kustomize is ignored for plain manifests, as earlier versions did.",
@@ -535,17 +557,17 @@ export const releaseStatus = z.object({
   ),
   toolObject: z.object({
     state: z.enum(["Active", "Suspended", "Stopped", "Detached", "Absent", "Unreadable"]).describe(
-      "Stopped: convoy switch stopped the object. Suspended: a user suspended it. Detached: the Flux object runs, but a switch still keeps its parent from updating it. An Application with manual sync is Active.",
+      "Stopped: convoy switch stopped the object. Suspended: a user suspended it. Detached: the Flux object runs, but convoy switch still keeps the Kustomization that applied it from updating it. An Application with manual sync is Active.",
     ),
     object: z.string().optional().describe(
       "For a Release without spec.convertedFrom, the object as KIND NAMESPACE/NAME.",
     ),
     since: time().describe("When this record last changed, apart from unpruned."),
     switch: z.enum(["InProgress", "Finished"]).optional().describe(
-      "Whether convoy switch is working on the stopped object, or has finished the root of a stopped parent.",
+      "InProgress: convoy switch is working on the stopped object. Finished: convoy switch --finish has completed, and has stopped the object named in the parent field.",
     ),
     parent: z.string().optional().describe(
-      "For an observing Release, the parent that convoy switch --finish has stopped, as KIND NAMESPACE/NAME. It can be the object itself.",
+      "For an observe-only Release, the app of apps or parent Kustomization that convoy switch --finish has stopped, as KIND NAMESPACE/NAME. It can be the object that the Release replaces.",
     ),
     revision: z.string().optional().describe("The revision that the cluster matched when the object was stopped."),
     message: z.string().optional().describe("Why the object is unreadable."),

@@ -11,7 +11,9 @@ export const renderSpec = withRules(
     release: text(253).describe("Name of the Release."),
     revision: text(1024).describe("Source revision that was rendered."),
     inputs: text(253).optional().describe("Digest of the render inputs. Identical inputs are not rendered again."),
-    masked: text(700_000).optional().describe("Positions of looked-up Secret data, which messages and diffs mask."),
+    masked: text(700_000).optional().describe(
+      "Positions of the Secret data that the chart read with Helm's lookup function. Messages and diffs mask that data.",
+    ),
     secretInputs: z.boolean().optional().describe(
       "Whether the inputs included Secrets or encrypted files. Omitted by versions that did not record it.",
     ),

@@ -9,7 +9,7 @@ export const chart = z.object({
 }).optional().describe("The Helm chart that was rendered.");
 
 export const pendingAction = z.enum(["Install", "Upgrade"]).optional().describe(
-  "The action of the pending rollout. Set if the action depends on whether the application already exists on the cluster.",
+  "Whether the pending rollout installs or upgrades. Set if that depends on whether the application already exists on the cluster.",
 );
 
 export const setPreview = z.object({
@@ -24,7 +24,9 @@ export const setPreview = z.object({
   action: pendingAction,
   size: int(0).optional().describe("Uncompressed size in bytes."),
   error: z.string().optional().describe("Why there is no Render."),
-  complete: z.boolean().describe("Whether the revision pins all inputs of the Render."),
+  complete: z.boolean().describe(
+    "Whether the revision determines all inputs of the Render, so that the rollout will read none of them again.",
+  ),
   warning: z.string().optional().describe("Which inputs the rollout will read again, if the preview is not complete."),
   settings: atomicList(z.object({
     path: z.string().describe("Path of the field, such as /spec/prune."),

@@ -12,7 +12,7 @@ const verify = z.object({
     "A Secret in the same namespace with the public keys, or with trusted_root.json for keyless verification.",
   ),
   mode: z.enum(["key", "keyless", "provenance"]).optional().describe(
-    "key and keyless verify cosign signatures. provenance verifies Helm provenance files. Defaults to provenance for a chart repository and to key otherwise.",
+    "The kind of signature. key or keyless: a cosign signature. provenance: a Helm provenance file. Defaults to provenance for a chart repository and to key otherwise.",
   ),
   identities: atomicList(
     z.object({

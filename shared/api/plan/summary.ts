@@ -80,7 +80,8 @@ export interface SummaryOptions {
 
 /** By the outcome of a plan, or by what an approval compares with. */
 const CAVEATS: Partial<Record<PlanOutcome | "Broken" | NonNullable<PlanReport["comparedWith"]>, string>> = {
-  "Passed with notes": "The parts that are not checked do not fail the check, but can have effects that are not shown.",
+  "Passed with notes":
+    "Some parts were not checked. They do not fail the plan, but can have effects that are not shown.",
   Incomplete: "Convoy could not check everything now. A later plan of the same change may pass.",
   Broken: "The change affects an application that already fails to render, so its effect there is unknown.",
   Render:

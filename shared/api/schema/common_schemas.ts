@@ -32,7 +32,7 @@ export const time = () => z.string().meta({ format: "date-time" });
 /** Returns the schema of `status.expired`. @param fields the spec fields that can expire */
 export function expiredTimes(fields: string) {
   return atomicList(time()).optional().describe(
-    `The values of expiresAt in ${fields} that have passed. They stay expired if the clock is set back.`,
+    `The expiresAt times in ${fields} that have already passed. They are recorded so that setting the clock back does not undo an expiry.`,
   );
 }
 
@@ -86,18 +86,20 @@ export const commit = () =>
 
 export const changedBy = () =>
   z.object({ revision: z.string().describe("Revision of that commit."), commit: commit() }).optional().describe(
-    "The last commit that changed the inputs, if that is an earlier one than the revision.",
+    "The last commit that changed the files that are rendered. Set only if later commits, up to the revision, changed none of them.",
   );
 
 export const references = () =>
   atomicList(z.object({
     supplier: z.string().optional().describe(
-      "The Release that applies these objects or has removed them, as NAMESPACE/NAME.",
+      "The Release that deploys the ConfigMaps and Secrets listed in versions, or that has removed them, as NAMESPACE/NAME.",
     ),
     versions: z.record(z.string(), z.string()).describe(
-      "The resourceVersion of each object, or Missing, Unmanaged or Unread. A key is KIND/NAME, followed by /NAMESPACE on a target cluster.",
+      "The resourceVersion of each ConfigMap or Secret, or else Missing (it does not exist), Unmanaged (no Release deploys it) or Unread (the last reconcile did not read it). The key is KIND/NAME, or KIND/NAME/NAMESPACE for an object on a target cluster.",
     ),
-  })).optional().describe("The referenced ConfigMaps and Secrets that the conditions reflect.");
+  })).optional().describe(
+    "The versions of the referenced ConfigMaps and Secrets that Convoy had read when it last set the conditions.",
+  );
 
 export const secretRef = z.object({ name: objectName().describe("Name of the Secret.") });
 
@@ -112,20 +114,20 @@ export const sourceTiming = {
 const dependencies = () =>
   atomicList(z.object({
     type: z.enum(["Git", "File", "Resource"]).optional().describe(
-      "Type of a kustomization's remote. A Resource is a URL that serves a file or a Git repository. Unset for a chart.",
+      "What a remote URL in a kustomization points to: a Git repository (Git), a file (File), or either of the two (Resource). Unset for a chart dependency.",
     ),
     name: z.string().describe("Name of the chart, repository or file."),
-    repository: z.string().describe("Repository of the chart, or URL of the remote without credentials."),
+    repository: z.string().describe("Repository of the chart, or the kustomization's remote URL without credentials."),
     reference: z.string().describe(
-      "The chart's locked or declared version or range, the Git ref, or a digest of the query of a file's URL.",
+      "What was requested. For a chart: the version in Chart.lock, or else the version or range in Chart.yaml. For a Git repository: the ref. For a file: a digest of its URL's query string.",
     ),
     content: z.string().optional().describe(
-      "For a reference that can move, the digest of the Release's files for which it was resolved.",
+      "Digest of the Release's source files at the time when the reference was resolved. Set only if the reference can change its target, as a branch or a version range can.",
     ),
     skipSubmodules: z.boolean().optional().describe("Whether the URL of a Git remote has submodules=false."),
     version: z.string().optional().describe("The version or commit that the reference resolved to."),
     revision: z.string().optional().describe(
-      "VERSION@DIGEST with the digest that the registry reports, the Git revision, or the digest of a file.",
+      "What was fetched. For a chart: VERSION@DIGEST, with the digest that the registry reports. For a Git repository: its revision. For a file: its digest.",
     ),
     digest: z.string().optional().describe("Digest of the files."),
     url: z.string().optional().describe("URL from which other Convoy processes download the files."),
@@ -133,12 +135,12 @@ const dependencies = () =>
     reason: z.string().optional().describe("Machine-readable reason why the dependency could not be fetched."),
     message: z.string().optional().describe("Human-readable details of the failure."),
   })).optional().describe(
-    "Dependencies of this source's charts that are not in their charts/ directory, and remotes of its kustomizations.",
+    "What Convoy downloads in addition to this source: chart dependencies that are not in a chart's charts/ directory, and remote URLs that kustomizations refer to.",
   );
 
 const handledSyncRequests = () =>
   atomicList(z.string()).optional().describe(
-    "IDs of recent sync requests of Releases. This status reflects a fetch that started after each of them.",
+    "IDs of the Releases' recent sync requests that this source has handled. The fetch that this status describes started after those requests were made.",
   );
 
 export const sourceStatusFields = {
@@ -154,14 +156,16 @@ export const sourceStatusFields = {
   changes: atomicList(z.object({
     revision: z.string().describe("Revision of the replaced artifact."),
     digest: z.string().describe("Digest of its files."),
-    replacedAt: time().describe("Time when the next artifact was fetched."),
+    replacedAt: time().describe("Time when a newly fetched artifact replaced this one."),
     paths: atomicList(z.string()).describe(
-      "The files that differ in the next artifact, or directories that contain them.",
+      "The files that differ between this artifact and the one that replaced it. A directory can stand for the changed files in it.",
     ),
   })).optional().describe(
-    "The last 20 replaced artifacts, plus any others from the minute before the current artifact, newest first.",
+    "Earlier artifacts of this source, newest first. The list has the last 20, or more if more were replaced in the minute before the current artifact was fetched.",
   ),
-  commitsRef: z.string().optional().describe("Name of the Render that lists the last 1,000 commits and their paths."),
+  commitsRef: z.string().optional().describe(
+    "Name of the object that stores the last 1,000 commits and the paths that each changed. Its kind is Render, but it holds no manifests.",
+  ),
   lastFetchTime: time().optional().describe("Time when the source was last checked for changes."),
   observedRef: z.string().optional().describe("The ref that the artifact came from, such as refs/heads/main."),
   handledSyncRequests: handledSyncRequests(),
@@ -200,5 +204,5 @@ export const registryStatus = z.object({
 
 export const commitLog = () =>
   atomicList(z.string()).optional().describe(
-    "The results of the branch's last 1,000 commits, oldest first, with one row for each rollout. The format is internal: use convoy status --revision to read it.",
+    "Records whether each of the branch's last 1,000 commits was deployed successfully, with one row for each rollout, oldest first. The format is internal: use convoy status --revision to read it.",
   );

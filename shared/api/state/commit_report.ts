@@ -135,7 +135,7 @@ export function describeOtherBranch({ branch, names, titles = {}, count, commit 
   const subject = `Branch ${branch} (${formatNames(shown, 3, count)})`;
   return commit
     ? `${subject} got it with ${describeCommit(commit)}.`
-    : `${subject} does not have it: Convoy has recorded no merge that includes it.`;
+    : `${subject} does not have it: Convoy has recorded no merge that includes this commit.`;
 }
 
 export function describeKnownBranch({ repository, branch, since }: KnownBranch): string {

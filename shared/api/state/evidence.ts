@@ -100,7 +100,7 @@ export function describeRepair(
   const { fields = [], added = [], changedBy = [] } = drift;
   const image = fields.find((path) => path.endsWith("/image"));
   if (image) {
-    return `runs another image than the Render; deploy that image, run convoy sync, or add ${image} to drift.ignore`;
+    return `runs another image than the Render specifies; deploy that image, run convoy sync, or add ${image} to drift.ignore`;
   }
   // Controllers adjust templates too, and a field that was added before the rollout is no repair of it.
   const isManual = changedBy.length === 0 || changedBy.some(({ manager }) => isManualManager(manager));

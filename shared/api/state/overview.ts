@@ -211,7 +211,7 @@ export const SKIPPED_HOOK_ADVICE =
 
 /** @param hooks from `skippedHooks` of the last rollout */
 export function describeSkippedHooks(hooks: readonly string[] = []): string[] {
-  return hooks.length > 0 ? [`The return to an earlier version skips ${hooks.join(", ")}. ${SKIPPED_HOOK_ADVICE}`] : [];
+  return hooks.length > 0 ? [`Returning to an earlier version skips ${hooks.join(", ")}. ${SKIPPED_HOOK_ADVICE}`] : [];
 }
 
 /** Returns the reports about input that has no effect, or only a partial one. */
@@ -255,7 +255,11 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
     }
     case "Pinned":
       return findOpenRollback(state.release)
-        ? explain(describePin(state), `unpin ${name} --revision FIX`, "follow the source again, starting with the fix")
+        ? explain(
+          describePin(state),
+          `unpin ${name} --revision FIX`,
+          "follow the source again, starting with the fixed revision FIX",
+        )
         : explain(describePin(state), `unpin ${name}`, "follow the source again");
     case "Mutated": {
       const texts = (status.mutations ?? []).map(({ name, expiresAt }) =>

@@ -119,7 +119,8 @@ export function needsSync(release: Pick<Release, "metadata" | "spec" | "status">
  * Completes the phrase "objects of ..." in the messages about a new Release that waits before its first rollout,
  * because the objects on the cluster carry the label of a Release that Convoy does not know.
  */
-export const LOST_RELEASE = "a Release that this hub does not have, and that may have been rolled back or held";
+export const LOST_RELEASE =
+  "a Release that this hub does not have, and that may have been rolled back or held at an older revision";
 
 export function listOverwrites({ objects, count }: NonNullable<NonNullable<Release["status"]>["overwrites"]>): string {
   return objects.join(", ") + (count > objects.length ? ` and ${count - objects.length} more` : "");

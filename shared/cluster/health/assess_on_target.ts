@@ -66,7 +66,9 @@ export async function assessOnTarget(
   if (result === false) return assess(live, { ...ctx, now, expectsStatus: () => false });
   const message = result === true
     ? waiting.message
-    : `cannot determine whether the kind ${live.kind} gets a status: ${result}${formatRuleSuffix("generic")}`;
+    : `cannot determine whether objects of the kind ${live.kind} report a status: ${result}${
+      formatRuleSuffix("generic")
+    }`;
   return { ...waiting, message, after: Math.min(waiting.after ?? Infinity, CACHE_TTL_MS) };
 }
 

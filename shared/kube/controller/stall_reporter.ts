@@ -50,7 +50,10 @@ export class StallReporter {
     try {
       await this.onStalled!(key);
     } catch (error) {
-      this.logger.debug("Cannot report that a key waits for a worker", { key, error: String(error) });
+      this.logger.debug("Cannot report that an object's reconcile is still waiting for a free worker", {
+        key,
+        error: String(error),
+      });
     } finally {
       retained?.release();
     }

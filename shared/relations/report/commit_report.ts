@@ -195,7 +195,7 @@ function listRemoved(scope: CommitScope, parent: Release, stale: ReadonlySet<str
       };
     }
     if (!child) {
-      const rest = tool ? `. Unless it was switched, whether its objects are deleted is up to ${tool}` : "";
+      const rest = tool ? `. Unless it was switched to Convoy, whether its objects are deleted is up to ${tool}` : "";
       return { ...row, state: "Removed", message: `The commit removes it, and Convoy has deleted the ${kind}${rest}` };
     }
     const hasMoved = getOwner(child)?.release !== keyOf(parent) || scope.view.findSet(child);

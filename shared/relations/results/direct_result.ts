@@ -22,7 +22,12 @@ export function readDirectResult(
   const set = isSet(application) ? application : view.findSet(application);
   const parent = view.releases.get(getOwner(set ?? application)?.release ?? "");
   if (parent && isSeparating(scope, parent)) {
-    return { state: "Waiting", message: `${formatApplication(parent)} has yet to record what the commit changes` };
+    return {
+      state: "Waiting",
+      message: `${
+        formatApplication(parent)
+      } has yet to record what the commit changes in the applications that it manages`,
+    };
   }
   const followed = set && set.spec.strategy.commits !== "Follow" ? set : application;
   const isReplaced = scope.locate(followed).replacedBy !== undefined || changes!.branch.commits[age!]!.isDropped;

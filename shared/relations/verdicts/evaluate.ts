@@ -150,7 +150,7 @@ function checkExpected(
   const why = source?.object.spec.suspend ? `${source.title} is suspended` : describe(applied);
   const isIndirect = !use.spec.source.git && listSuppliers(release).length > 0;
   const hint = isIndirect
-    ? ". If the commit changes its values, wait for the Release that applies them, and then wait for this Release without --revision"
+    ? ". If the commit changes a ConfigMap or Secret with this Release's values, wait for the Release that applies it, and then wait for this Release without --revision"
     : "";
   return {
     pending: `revision ${revision} has not reached the Release, which is at ${
@@ -166,7 +166,7 @@ function describeOwnResult({ spec }: Release, { rollout, renderError }: Revision
   const { result, message, hadFailed } = rollout;
   if (hadFailed) return "; its own rollout had failed";
   if (spec.hub && result === "Succeeded") {
-    return "; the newer revision has changed this parent, so the result for its children is unknown";
+    return "; the newer revision has changed this parent, so the result for its children (the Releases and ReleaseSets that it applies) is unknown";
   }
   return `; its own rollout: ${[result, message].filter(Boolean).join(": ")}`;
 }

@@ -57,7 +57,8 @@ export async function decideConvertedChildren(
         changes.getOrInsert(entry, { action: "Delete", keepsObjects: true });
         continue;
       }
-      const message = `waits until Release ${successor.metadata.name} is applied, which may take over its objects`;
+      const message =
+        `waits until Release ${successor.metadata.name} is applied, because that Release may take over its objects`;
       changes.set(entry, { action: "Wait", reason: "Claimed", message });
     }
   }

@@ -56,7 +56,7 @@ export async function findSkipReason(
   const isNotOwned = release.status?.renderRef === undefined
     ? !hasInstalled || foreign.size > 0
     : isMajority((id) => foreign.has(id));
-  return isNotOwned && !isUninstalling ? "this Release does not own the application" : undefined;
+  return isNotOwned && !isUninstalling ? "this Release does not own the application's objects" : undefined;
 }
 
 export function hasStartedHook({ inventory }: Uses<"inventory">): boolean {

@@ -71,7 +71,8 @@ function toChange(ctx: HandoverInputs, claim: Exclude<Claim<Receiver>, { state: 
     const message = `waits for ${title} (${cause}), which may take it over, ${describeSign(ctx, claim.sign)}`;
     return toDoubt(ctx.release, heldBy, message);
   }
-  const message = `waits for ${title} to take it over or proceed without it at ${ctx.rendered.revision} (${cause})`;
+  const message =
+    `waits for ${title} to take it over, or to show that it does not need it at ${ctx.rendered.revision} (${cause})`;
   return claim.state === "Pending"
     ? { action: "Wait", reason: "NotReadYet", message }
     : { action: "Wait", reason: "Claimed", message, heldBy };

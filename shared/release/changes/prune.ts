@@ -50,7 +50,12 @@ export function findPruneObstacle(
   if (isPruneFrozen(status)) return { action: "Wait", reason: "Frozen", message: "waits until the freeze has ended" };
   // Without its artifact digest, nothing shows whether the revision has moved objects to other Releases.
   if (rendered.isFallback && rendered.digest === undefined) {
-    return { action: "Wait", reason: "Fallback", message: "waits until a commit can be rolled out again" };
+    return {
+      action: "Wait",
+      reason: "Fallback",
+      message:
+        "waits until a commit can be rolled out again, which shows whether the object has moved to another Release",
+    };
   }
   return release.spec.prune ? undefined : { action: "Keep", reason: "PruneDisabled", message: "spec.prune is false" };
 }
@@ -172,7 +177,8 @@ async function checkCounts(
   if (fleet) return { blocked: fleet, changes };
   if (deleted.length === 0 || !isOverLimit(deleted.length + delayed.length, before, maxPrune)) return undefined;
   if (!isOverLimit(deleted.length, before, maxPrune)) {
-    const message = "waits for the other removed objects, which exceed spec.maxPrune unless they are handed over";
+    const message =
+      "waits for the other removed objects, which exceed spec.maxPrune unless they are handed over to another Release";
     return { changes: new Map(deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message }])) };
   }
   const message = `${nameRender(ctx, rendered)} would delete ${deleted.length} of ${formatCount(before, "object")}, ` +

@@ -215,7 +215,7 @@ async function checkGeneratedUse(
     );
     if (!isReader || isDeletedOrRetired(reader)) continue;
     const title = `Release ${reader.metadata.name}`;
-    if (reader.status?.observedSince) return { kind: "hold", reason: `the observed objects of ${title} may use it` };
+    if (reader.status?.observedSince) return { kind: "hold", reason: `the objects that ${title} observes may use it` };
     for (const renderRef of listDeployedRenders(reader)) {
       const objects = await loadStoredObjects(renderRef, reader, client);
       if (objects?.some((object) => mentions(object, name))) return { kind: "hold", reason: `${title} uses it` };

@@ -175,5 +175,5 @@ function explainRemoval(old: Unstructured, release: Release): ObjectNote[] {
     : findKeepReason(old, "prune", release);
   if (reason) return toNotes(old, [`will not be deleted: ${reason}`], "Keep");
   if (!isStorage(old) && !isContainerKind(old)) return [];
-  return toNotes(old, ["will be deleted only if the protections for data allow it"], "Delete");
+  return toNotes(old, ["will be deleted only if Convoy's checks against data loss allow it"], "Delete");
 }

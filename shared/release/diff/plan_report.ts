@@ -39,7 +39,10 @@ export async function getPlanReport(client: KubeClient, { metadata, status }: Pl
   const [name = "", namespace = metadata.namespace ?? ""] = status.reportRef.split("/").reverse();
   const { objects: [object] } = await getRender(client, namespace, name);
   if (object?.kind === KIND && object.metadata.name === metadata.uid) return object["report"] as unknown as PlanReport;
-  throw new RenderStoreError("NotFound", `Render ${name} is not the report of Plan ${metadata.name}: plan again`);
+  throw new RenderStoreError(
+    "NotFound",
+    `Render ${name} is not the report of Plan ${metadata.name}: create a new Plan`,
+  );
 }
 
 /** Deletes the reports in the system namespace, except those of the Plans with the UIDs that `listUids` returns. */

@@ -64,7 +64,7 @@ function describeInvertedWaves(release: Release, other: Release | undefined): st
   const parent = getOwner(release)?.release;
   if (!other || !parent || getOwner(other)?.release !== parent) return "";
   return getWave(other) > getWave(release)
-    ? `; Release ${parent} applies the dependency only after this Release is healthy, so move it to the same wave or an earlier one`
+    ? `; Release ${parent} applies the dependency only after this Release is healthy, so move it to the same wave as this Release or an earlier one`
     : "";
 }
 

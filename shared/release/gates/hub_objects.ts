@@ -30,7 +30,7 @@ export function findOutOfScope(
     if (!goesToHub(release, group)) continue;
     const namespace = resolveObjectNamespace(object, release, { namespaced: true });
     const denied = isHook(object) || isPrerequisite(object)
-      ? "an object in the hub cannot be a hook or be in a chart's crds/"
+      ? "an object that is applied to Convoy's own API server cannot be a hook or be in a chart's crds/"
       : checkMaxDelete(object, release) ?? checkScope(object, namespace, release, hasGrant);
     if (!denied) continue;
     const name = formatObjectRef({ group, kind, namespace: "", ...object.metadata });

@@ -149,7 +149,7 @@ function confirmHealth(
   const [reason, subject] = dependencies.length > 0
     ? ["WaitingForDependency", "spec.dependsOn"] as const
     : ["WaitingForClusterWave", `Cluster wave ${release.spec.clusterWave}`] as const;
-  const cause = outage ?? "the observer's next heartbeat will confirm that the result is up to date";
+  const cause = outage ?? "the observer's next heartbeat will confirm that the reported health is up to date";
   return new Blocked(
     reason,
     `${subject} waits for the current health of ${names}: ${cause}`,

@@ -32,7 +32,7 @@ export function checkResumed(
   );
   if (!hook) return undefined;
   const message =
-    `The rollout of ${rendered.revision} waits until the workloads run, because its ${hook.phase} hooks may need them`;
+    `The rollout of ${rendered.revision} waits until the workloads run again after the suspension, because its ${hook.phase} hooks may need them`;
   return release.spec.desiredState === "Suspended"
     ? new Blocked(
       "WaitingForResume",

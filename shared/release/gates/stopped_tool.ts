@@ -30,6 +30,7 @@ export async function checkToolIsStopped(
   }
   // The application has returned to Git, so a running parent is about to create an active object.
   const isNew = !settings.finished && !status.history && !status.observedSince;
-  const message = `${title} is not on the cluster. Once its parent has created it, run ${command} again`;
+  const message =
+    `${title} is not on the cluster. Once its parent in Argo CD or Flux has created it, run ${command} again`;
   return isNew ? new Blocked("WaitingForDependency", message, FAST_POLL_MS) : undefined;
 }

@@ -161,7 +161,7 @@ export async function previewObjects(input: ObjectsInput, isInventoryOnly = fals
     holds,
     warning: untracked.listErrors.length === 0
       ? undefined
-      : "some kinds cannot be listed, so the rollout may prune more objects that were applied after the backup",
+      : "some kinds cannot be listed, so this preview may miss objects that were applied after the backup and that the rollout prunes",
   };
 }
 

@@ -86,7 +86,8 @@ export async function resolveDependencies(
     const problem = `The chart dependencies or remote bases of "${
       folder || "."
     }" changed since the ReleaseSet pinned them`;
-    const fix = "the set rolls the new ones out through its steps. To prevent this, use exact versions and commits";
+    const fix =
+      "the set rolls out their new versions through its steps. To prevent this, use exact versions and commits";
     return new Blocked("SourceFailed", `${problem}: ${fix}${describeApplied(release)}`);
   }
   const charts = subcharts.map((dependency): AddedChart => {

@@ -15,7 +15,7 @@ export function describeNestedObjects({ spec }: Release, objects: readonly Unstr
     ? [
       `The objects deployed by ${
         formatNames(names, 3)
-      } are not observed: each such Flux object needs its own root Release`,
+      } are not observed: each such Flux object needs its own root Release, which convoy bootstrap --from flux creates`,
     ]
     : [];
 }

@@ -138,7 +138,7 @@ function describeError(error: unknown): PreviewError {
 
 function describeUnfixedInputs({ spec: { render } }: Release, followsSource: boolean): string | undefined {
   if (followsSource) {
-    return "the source and the referenced values can change before the update, because of commits: Follow";
+    return "the source and the referenced values can change before the update, because the set has spec.strategy.commits: Follow";
   }
   const references = listValueReferences(render);
   return references.some(({ clusterNamespace }) => clusterNamespace)

@@ -125,7 +125,7 @@ async function checkTakeover(ctx: TakeoverContext, { objects, hooks }: Takeover)
   // it, such as Helm's release Secret, remains on the cluster after Convoy has taken over.
   const applied = !isLost && live.metadata.managedFields?.find(isOwnEntry);
   if (applied && !(deployment.time > Date.parse(applied.time ?? ""))) {
-    return runAll("the other tool has not deployed the application since Convoy did");
+    return runAll("the other tool has not deployed the application since Convoy last applied it");
   }
   const phases = new Set<HookPhase>(hooks.map(({ phase }) => phase).filter((phase) => phase !== "OnFailure"));
   let cause: string | undefined;

@@ -127,7 +127,8 @@ export function observeMembers(
       const member = observeMember(input, selected, desired, live);
       const others = own.filter((r) => r !== live).map((r) => r.metadata.name);
       if (others.length > 0) {
-        const message = `${live!.metadata.name} belongs to the set, but ${formatNames(others)} also have its label: ` +
+        const message =
+          `${live!.metadata.name} belongs to the set, but ${formatNames(others)} also have the set's label: ` +
           "remove the label from them";
         member.problem ??= { reason: "SeveralReleases", message };
       }
@@ -289,7 +290,7 @@ function observeRelease(
     // Version 0.1.0 stored no appliedSettings. Without it, any spec change reapplies the Release and reverts its drift.
     if (mayHaveDrifted && live.status?.appliedSettings === undefined) {
       const message =
-        `The sources of Release ${live.metadata.name} will be pinned once the upgraded Release controller has reconciled it`;
+        `The sources of Release ${live.metadata.name} will be pinned to the set's revision once the upgraded Release controller has reconciled it`;
       report(member, "SourceNotPinned", message);
     } else member.needsPin = !isHeld && member.unreachableSince === undefined;
   }
@@ -351,7 +352,7 @@ function describeNameConflict({ set, release }: ObserveInput, { cluster, item }:
   if (!other) return undefined;
   const owner = setLabel(set.metadata.name);
   return other.metadata.labels?.[RELEASE_SET] === owner && other.spec.cluster.name !== cluster
-    ? `Release ${name} belongs to cluster ${other.spec.cluster.name}: rename the item`
+    ? `Release ${name} belongs to cluster ${other.spec.cluster.name}: rename the item in spec.items, so that the two Releases get different names`
     : `Release ${name} does not belong to this set. To let the set manage it, run: ` +
       `kubectl label release ${name} ${RELEASE_SET}=${owner}${item === undefined ? "" : ` ${SET_ITEM}=${item}`}`;
 }

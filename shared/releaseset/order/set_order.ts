@@ -124,7 +124,7 @@ export class SetOrder {
     const set = this.findSet(other, release);
     if (!set) return undefined;
     if (getEnvironment(other) === getEnvironment(release) && getHeadCommit(other) !== getHeadCommit(release)) {
-      return `ReleaseSet ${set.metadata.name} has that Release at another commit of the pull request`;
+      return `ReleaseSet ${set.metadata.name} deploys another commit of the pull request to that Release`;
     }
     const index = findRequiredRevision(this.deps, set, needsNewest ? undefined : this.#locate(release));
     if (index === undefined) return `ReleaseSet ${set.metadata.name} has not read its newest inputs yet`;

@@ -10,7 +10,7 @@ const MAX_LISTED_RELEASES = 20;
 /** How many times the status records the progress of `deletionDelay`. */
 const CHECKPOINTS = 4;
 const MOVE_NOTE =
-  ". The Release of a renamed item whose objects are all taken over is deleted in its step, and needs no approval";
+  ". If an item was renamed and its objects are all taken over by a new Release, its old Release is deleted in its step, and needs no approval";
 
 export interface RemovalInput {
   spec: Pick<ReleaseSetSpec, "onUnmatch" | "maxDelete" | "deletionDelay" | "approvals" | "suspend" | "items">;

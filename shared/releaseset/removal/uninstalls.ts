@@ -70,7 +70,8 @@ export async function checkUninstalls(
     const cluster = clusters.get(clusterKey(release));
     const protection = findMissedProtection(resolved, release, cluster);
     if (protection) {
-      doubt ??= `the set now specifies ${protection}, but ${name} left the set before receiving that setting`;
+      doubt ??=
+        `the set now specifies ${protection}, but ${name} was no longer selected by the set, and did not receive that setting`;
       continue;
     }
     const id = status?.clusterIdentity ?? cluster?.status?.clusterID;

@@ -115,7 +115,7 @@ export class SetRevision {
     if (!("digest" in content)) return { item, content };
     if (this.#pinKeys && !listPinKeys(content).every((key) => this.#pinKeys!.has(key))) {
       const message =
-        "The revision of this cluster's step does not contain the Release's source, so the Release waits for a newer revision. " +
+        "This cluster's step is at a revision that does not include the Release's source, so the Release waits for a newer revision. " +
         "To go back, revert the commit, and deploy or pin the new revision";
       return { item, content: { reason: "NotInRevision", message } };
     }

@@ -70,7 +70,7 @@ export function advanceRollback(context: StepContext, clusters: StepClusters): V
   const { detail, wanted } = deploy(context, clusters, false);
   const next = status.failedRevision === context.input.progress.revisions[0]!.revision
     ? "A new revision or convoy sync tries again"
-    : "A newer revision follows once it has passed the earlier steps and the gates";
+    : "A newer revision will be deployed once it has passed the earlier steps and the gates";
   const message = `Revision ${status.failedRevision} failed${cause}. ` +
     `${detail ? "Returning" : "Returned"} to ${status.revision}${detail}. ${next}`;
   // A cluster that has just joined has nothing to undo, so it does not start a withdrawn revision.

@@ -112,7 +112,9 @@ export function checkIdleWorkloads(
       // An overlay can give the workload another name on each cluster.
       const matches = named?.length ? named : theirs?.filter((other) => !known.has(identify(other, item)));
       if (!matches?.some(({ hasPods }) => hasPods)) continue;
-      return wait(`${cause}, which proves nothing for ${state.cluster}: let it run a Pod, ${SKIP_HINT}`);
+      return wait(
+        `${cause}, which proves nothing for ${state.cluster}, where it does run Pods: let it run a Pod, ${SKIP_HINT}`,
+      );
     }
   }
   return pending;

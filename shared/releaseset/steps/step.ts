@@ -235,7 +235,7 @@ function describeQueue({ context, running }: StepResult, next: SetRevisionStatus
   const isSoakedLater = passedSteps > index && (state === "WaitingForApproval" || state === "Waiting");
   const isRollingOut = passedSteps === index && running?.reason === "Progressing";
   if (!isSoakedLater && !isRollingOut && running?.reason !== "WaitingForSync") return undefined;
-  const until = isSoakedLater ? "a later step has soaked it on these clusters" : "it has passed";
+  const until = isSoakedLater ? "a later step has finished its soak period on these clusters" : "it has passed";
   const target = `releaseset/${input.metadata.name} --step ${index + 1}${formatNamespaceFlag(input)}`;
   return `Revision ${next.revision} is queued behind ${revision}, which step ${index + 1} keeps until ${until} ` +
     `(onChange: Queue). To deploy it now without the step's gates, run convoy pin ${target} --revision ${next.revision}, ` +

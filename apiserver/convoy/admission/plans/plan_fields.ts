@@ -34,10 +34,12 @@ export function checkPlanFiles(value: JsonValue, field: string): FieldError[] {
       );
     } else if (seen.has(path)) report("path", "must be unique");
     else if (content !== undefined && path.matchAll(/\//g).some(({ index }) => written.has(path.slice(0, index)))) {
-      report("path", "must not be below another file of the list");
+      report("path", "must not be below another file of the list: a path cannot be both a file and a directory");
     }
     seen.add(path);
-    if (symlink === true && !content) report("content", "must be the target of the symbolic link");
+    if (symlink === true && !content) {
+      report("content", "must be the target of the symbolic link, in base64, when symlink is true");
+    }
     if (typeof content === "string" && Buffer.from(content, "base64").toString("base64") !== content) {
       report("content", "must be base64 with padding and without line breaks");
     }

@@ -7,7 +7,7 @@ const FIELDS = ["helm.valuesFrom", "substitute.variablesFrom"].map((field) => `s
 export function warnAboutUnpinnedValues(set: JsonObject, old: JsonObject = {}): string[] {
   return FIELDS.filter((field) => hasUnpinnedValues(set, field) && !hasUnpinnedValues(old, field)).map((field) =>
     `${field}: a change to a ConfigMap or Secret that is read with clusterNamespace is deployed without this set's steps and approvals. ` +
-    "To promote such changes step by step, keep the object in the hub, or apply it with a ReleaseSet"
+    "To promote such changes step by step, create the object in the ReleaseSet's namespace and remove clusterNamespace, or apply it with a ReleaseSet"
   );
 }
 

@@ -55,14 +55,14 @@ export function addMutate(program: Command, io: CommandIo): void {
       "Patch a Release's rendered objects without changing the source, with an optional expiry. " +
         "The command prints the resulting diff and stores the mutations.",
     )
-    .option("-o, --output <format>", "output format: name|json|yaml; only name includes the diff", "name")
+    .option("-o, --output <format>", "output format: name|json|yaml; json and yaml omit the diff", "name")
     .option(
       "-f, --filename <file>",
       "YAML or JSON file that replaces all mutations, in the form mutations: [{name, target, strategicMergePatch or mergePatch or jsonPatch, reason, expiresAt}]",
     )
     .option(
       "--image <image>",
-      "new image, as CONTAINER=IMAGE, or as IMAGE for the containers that use another version of it; keeps other mutations (repeatable)",
+      "new image, as CONTAINER=IMAGE, or as IMAGE to update the containers that use the same image repository; other mutations are kept (repeatable)",
       (value: string, all: string[] = []) => [...all, value],
     )
     .option("--workload <name>", "with --image, the only workload to change, as NAME or KIND/NAME")

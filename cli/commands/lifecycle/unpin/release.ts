@@ -86,7 +86,7 @@ async function findFix(
     if (!limit) throw new Error(`${failure}: the Release has not rendered it, and a dry run fetches nothing`);
     if (labels?.[RELEASE_SET] && stored.spec.pin) {
       throw new Error(
-        `${failure}: its ReleaseSet does not update it while it is pinned. Unpin it without --revision first`,
+        `${failure}: the Release is pinned, so its ReleaseSet does not update it. Unpin it without --revision first`,
       );
     }
     io.printError(`fetching, because Release "${name}" may not have seen ${fix}`);

@@ -129,7 +129,7 @@ function findObstacle(application: Fields, rule: ImageRule, name: string): strin
   const { strategy = "semver", allowTags = "any", ignoreTags = [], branch } = rule;
   if (hasGeneratedValue(rule)) return "its settings are a template: write them as expressions in spec.images";
   if (!["semver", "digest", "alphabetical", "name"].includes(strategy)) {
-    return `Convoy lacks the strategy ${strategy}: use tags that sort, with order and extract in spec.images`;
+    return `Convoy lacks the strategy ${strategy}: put a timestamp or build number in the tags, and set order and extract in spec.images`;
   }
   if (!/^(any$|regexp:.)/.test(allowTags)) return "its allowed tags are not a regexp";
   // A version range never selects a tag that starts with a word.
@@ -141,7 +141,7 @@ function findObstacle(application: Fields, rule: ImageRule, name: string): strin
     .map(({ targetRevision }) => targetRevision || "HEAD");
   const isTracked = !branch || tracked.includes(branch) || (tracked.includes("HEAD") && /^(main|master)$/.test(branch));
   if (rule.opensPullRequests || !isTracked) {
-    return "its updates go to another branch for review, which Convoy would skip";
+    return "its updates go to another branch for review, and Convoy would deploy them without that review";
   }
   const running = application.peek("status.summary.images");
   const isUsed = (image: unknown): boolean =>
@@ -149,7 +149,7 @@ function findObstacle(application: Fields, rule: ImageRule, name: string): strin
       one && parseName(String(image).replace(/(:[^:/@]*)?(@.*)?$/, "")).repository === parseName(one).repository
     );
   return Array.isArray(running) && !rule.isForced && !running.some(isUsed)
-    ? "no Pod uses it, so it is not updated now"
+    ? "no Pod uses it, so Image Updater does not update it either"
     : undefined;
 }
 

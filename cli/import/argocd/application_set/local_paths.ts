@@ -96,7 +96,10 @@ export async function adjustToLocalPaths(
   }
   if (children.length > 0) removeChildren(spec, children, "Original");
   if (empty.length === 0) return true;
-  set.note("template", `no Release for ${empty.join(", ")}: Argo CD's objects there are converted separately`);
+  set.note(
+    "template",
+    `no Release for ${empty.join(", ")}: it holds only Argo CD's objects, which are converted separately`,
+  );
   if (isItem) git.patterns.exclude = [...new Set([...git.patterns.exclude ?? [], ...empty])];
   return empty.length < paths.length;
 }

@@ -52,7 +52,7 @@ export async function convertSettings(
   if (!sources.some(({ name }) => name === SETTINGS) && applications.length > 0) {
     importer.report.addReminder(
       "found no argocd-cm, so no global ignoreDifferences, exclusions or health checks are assumed, and sync waves wait " +
-        "only until Applied. Pass that ConfigMap or the chart's values with -f, or import from the cluster",
+        "only until the previous wave is applied, not healthy. Pass that ConfigMap or the chart's values with -f, or import from the cluster",
     );
   }
   return settings;

@@ -31,7 +31,7 @@ const POLICY_ENGINES = /(^|\.)(kyverno\.io|gatekeeper\.sh|kubewarden\.io)\//;
 /** The labels of a Namespace that are assumed to select no policy. */
 const DESCRIPTIVE_LABEL = /^(helm\.sh|app\.kubernetes\.io|convoy\.kumodo\.io)\/|^pod-security.*\/(warn|audit)/;
 const UNKNOWN_POLICIES = "the dry run succeeds, but the change may edit a parameter of an admission policy, and the " +
-  "policies cannot be listed: the Cluster's user needs to list validating and mutating admission policies and bindings";
+  "policies cannot be listed: the Cluster's user needs permission to list validating and mutating admission policies and bindings";
 
 /**
  * Reports the requests whose successful dry run proves nothing.
@@ -68,7 +68,11 @@ export async function reportNewRules(
       }
       const isRbac = /^(Cluster)?Role(Binding)?$/.test(kind);
       if (caused.some((one) => mayRestrict(edit, one, policies)) || (isRbac && await mayRevoke(ctx, edit, request))) {
-        findings.addGap("Limitation", key, `the dry run succeeds, but the change also affects ${kind} ${name}`);
+        findings.addGap(
+          "Limitation",
+          key,
+          `the dry run succeeds, but the change also affects ${kind} ${name}, which may then reject it`,
+        );
         break;
       }
       // An object of any kind can be a parameter.

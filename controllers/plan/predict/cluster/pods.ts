@@ -42,7 +42,13 @@ export async function previewPods(ctx: ReportContext, workload: Workload): Promi
   if (isKubeMessage(error, "FromAdmission")) {
     // A policy may admit Pods only from their controller.
     const isKnown = live && (await dryRunPod(ctx, key, live)).error === error;
-    return isKnown ? { ...pod, doubt: "a Pod from its current template is rejected with the same error" } : pod;
+    return isKnown
+      ? {
+        ...pod,
+        doubt:
+          "a Pod from its current template is rejected with the same error, so a policy may admit Pods only from their controller",
+      }
+      : pod;
   }
   if (isKubeMessage(error, "NeedsRole")) {
     return await checkPodSecurity(ctx, workload) ??
@@ -67,7 +73,7 @@ export async function dryRunPod(ctx: ReportContext, key: EntryKey, workload: Uns
       const namesReference = isKubeMessage(result.error, "NamesServiceAccount") ||
         isKubeMessage(result.error, "NamesClass");
       return isAltered && namesReference
-        ? { ...result, doubt: "its ServiceAccount or class does not exist yet" }
+        ? { ...result, doubt: "its ServiceAccount, PriorityClass or RuntimeClass does not exist yet" }
         : result;
     }
     if (!fields.some((field) => field in pod.spec) || !await isProvided(ctx, missing)) return result;

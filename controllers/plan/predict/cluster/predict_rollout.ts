@@ -480,7 +480,8 @@ async function reportWithheld(
     rendered,
     renderer: { loadContent: (release, renderRef) => tryGetRender(ctx.client, release.metadata, renderRef) },
     // The controller renders the edited spec with its real Secrets, which a plan must not do.
-    explainEmptyRender: () => Promise.resolve("has allowEmpty, so it counts only if it renders no objects"),
+    explainEmptyRender: () =>
+      Promise.resolve("has allowEmpty, so it counts as a deletion only if it renders no objects"),
   }, items);
   const { prediction } = ctx.findings;
   if (withheld.unconfirmed) prediction.holds.push(withheld.unconfirmed.message);

@@ -73,7 +73,7 @@ function reportNamespace(ctx: ClusterContext, { name, denial }: NonNullable<Unin
     ctx.findings.addGap(
       "Limitation",
       key,
-      `it is deleted with its contents unless Release ${keyOf(user)} uses it first`,
+      `it is deleted with its contents unless Release ${keyOf(user)} deploys to it before the deletion`,
     );
   } else {
     ctx.findings.add("Delete", key, "with all its contents");

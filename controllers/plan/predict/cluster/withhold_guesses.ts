@@ -141,7 +141,9 @@ export async function withholdGuesses(
     }
     if (paths.length === 0) return preview;
     const field = paths[0]!.slice(1).replaceAll("/", ".");
-    if (isArriving) return "it exists, and a plan compares a change only with the objects that the Release already has";
+    if (isArriving) {
+      return "it exists but is new to this Release, and a plan compares a change only with the objects that the Release already has";
+    }
     return ownership === "none" && !release.spec.observeOnly
       ? "it exists and would be adopted, and a plan does not compare a change with an object that Convoy does not manage"
       : `the change edits ${field}, whose live value may be secret, so it may be rejected, recreated or restarted`;

@@ -47,7 +47,8 @@ export function createOfflineTarget(release?: Release, objects: readonly Unstruc
     client: { ...empty, get },
     resourceFor: ({ group, kind, version = "v1" }) =>
       Promise.resolve({ group, version, kind, plural: kind, namespaced: findScope(group, kind) !== "Cluster" }),
-    capabilities: () => Promise.reject(new Error("The capabilities of an offline cluster come from its stand-in")),
+    capabilities: () =>
+      Promise.reject(new Error("Cannot read the capabilities of a cluster without a connection to it")),
     identify: () => Promise.resolve(undefined),
     confirmDiscovery: () => Promise.resolve(),
     invalidateDiscovery() {},

@@ -12,6 +12,6 @@ export function newAddressFailure(url: string): SourceFailure {
   } catch (error) {
     return connectionFailure(error, printable(url));
   }
-  const message = `A plan does not contact ${printable(url)}, because the address is not in use yet`;
+  const message = `A plan does not contact ${printable(url)}, because no existing source uses that address`;
   return new UnplannedFetch("HostNotAllowed", message);
 }

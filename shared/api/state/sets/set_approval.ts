@@ -50,14 +50,14 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   const failed = isApproval ? findFailedStep(set, revision, step) : undefined;
   if (failed) {
     return `cannot promote revision "${revision}", which has failed in ${describeStep(set, failed)}; ` +
-      "convoy status shows the cause. Approve a fix, or approve this revision after that step recovers";
+      "convoy status shows the cause. Approve a revision that fixes the failure, or approve this revision after that step recovers";
   }
   if (request.skip && (getRevision(set, revision)?.passedSteps ?? 0) >= step && !findSkip(set.spec, step, revision)) {
     return `does not need to skip ${describeStep(set, step)}: revision "${revision}" has already passed it`;
   }
   if (isDiscardedFromStep(listSteps(set)[step - 1], getRevision(set, revision))) {
     return `has discarded revision "${revision}" from ${describeStep(set, step)} at the end of a rollback. ` +
-      "Approve a later revision, or name this revision as the fix with convoy unpin --revision";
+      "Approve a later revision, or end the rollback with this revision by passing it to convoy unpin --revision";
   }
   if (canReachStep(set, revision, step)) return { step, revision };
   const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";

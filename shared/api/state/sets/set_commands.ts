@@ -31,7 +31,10 @@ export function suggestSetCommands(set: ReleaseSet, now: number, only?: number):
     return [{ command: "convoy check", purpose: "if this persists, check that all roles are running" }];
   }
   if (condition!.reason === "PinOutdated") {
-    return [{ command: `convoy unpin ${target}`, purpose: "remove the pin, or else revert the edit of the steps" }];
+    return [{
+      command: `convoy unpin ${target}`,
+      purpose: "remove the pin, or else revert the change to spec.strategy.steps",
+    }];
   }
   const rank = ({ reason }: StepStatus): number => reason === condition!.reason ? 0 : 1;
   // A step that was skipped, or that continues after failures, is done although a cluster has failed.
@@ -89,7 +92,11 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
   if (queuedRevision) {
     return [
       tree,
-      run("pin", `${flag} --revision ${queuedRevision}`, "deploy the queued revision now, without this step's gates"),
+      run(
+        "pin",
+        `${flag} --revision ${queuedRevision}`,
+        "deploy the queued revision now, without this step's approval, checks or windows",
+      ),
       run("unpin", flag, "then let it pass the step"),
     ];
   }
@@ -105,7 +112,7 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
             run(
               "unpin",
               formatStepFlags(set, step, nextRevision),
-              "name this revision as the fix, if no other fix is needed",
+              "end the rollback with this revision, if it needs no further fix",
             ),
           ],
         run(
@@ -127,9 +134,12 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
       ];
     }
     case "RolledBack":
-      return [run("history", flag, "show why it failed"), run("sync", "", "fetch a fix, or try the revision again")];
+      return [
+        run("history", flag, "show why it failed"),
+        run("sync", "", "fetch a newer revision, or retry this one if there is none"),
+      ];
     case "CheckFailed":
-      return [...rollBack, run("sync", "", "fetch a fix, or repeat the check"), ...waive];
+      return [...rollBack, run("sync", "", "fetch a newer revision, or repeat the check if there is none"), ...waive];
     case "WaitingForChecks":
       return [run("status", "", "show the queries and their results"), ...waive];
     case "Failed":
@@ -162,9 +172,13 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
       // A wait for all steps would not end before its own user has approved.
       const lastBeforeApproval =
         set.spec.strategy.steps?.findIndex(({ approval }, index) => index >= step && approval === "Required") ?? -1;
-      return lastBeforeApproval < 0
-        ? [run("wait", "", "wait for the result")]
-        : [run("wait", formatStepFlags(set, lastBeforeApproval), "wait for the steps before the approval")];
+      return lastBeforeApproval < 0 ? [run("wait", "", "wait for the result")] : [
+        run(
+          "wait",
+          formatStepFlags(set, lastBeforeApproval),
+          "wait until the rollout reaches the step that needs approval",
+        ),
+      ];
     }
     default:
       return [];

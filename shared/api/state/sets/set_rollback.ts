@@ -58,7 +58,7 @@ export function planRollback(
       `Releases, or return to an earlier configuration with "convoy pin --revision"`;
   }
   if (set.status?.revisions && !set.status.records) {
-    return `the controller has not recorded what passed on its clusters yet: try again, or use "convoy pin --revision"`;
+    return `the controller has not recorded which revisions passed on its clusters yet: try again, or use "convoy pin --revision"`;
   }
   const outdated = set.status?.conditions?.find(({ reason }) => reason === "PinOutdated");
   if (outdated) return outdated.message;

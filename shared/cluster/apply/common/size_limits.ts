@@ -36,7 +36,7 @@ export class ObjectSizes {
     const exceeded = this.#bytes > MAX_TOTAL_BYTES
       ? `${MAX_TOTAL_BYTES / MIB} MiB`
       : this.#values > MAX_TOTAL_VALUES && `${formatNumber(MAX_TOTAL_VALUES)} values`;
-    return exceeded ? `takes the Release's objects over their limit of ${exceeded}` : undefined;
+    return exceeded ? `makes the Release's objects together exceed their limit of ${exceeded}` : undefined;
   }
 }
 

@@ -225,7 +225,7 @@ function mutate(object: Unstructured, mutation: Mutation): MutationStep {
   const fail = (cause: string) =>
     new MutationError(
       `spec.mutations[name=${mutation.name}] cannot be applied to ${object.kind} ${object.metadata.name}: ${cause}; ` +
-        "correct or remove it with a PUT to the Release's mutations subresource",
+        "correct or remove it with convoy mutate, or with a PUT to the Release's mutations subresource",
     );
   let next: unknown = cloneJson(object);
   let missing: MissingItems = { added: [], skipped: [] };

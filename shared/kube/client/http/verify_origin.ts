@@ -44,7 +44,9 @@ export class OriginVerifier {
 
   /** Checks the parsed body of a successful response. @throws UnexpectedResponseError */
   verifyResult(body: unknown, exchange: Exchange): void {
-    if (!isExpectedResult(body, exchange)) throw unexpected(exchange, "with a body of the wrong form");
+    if (!isExpectedResult(body, exchange)) {
+      throw unexpected(exchange, "with a body that is not the expected Kubernetes response");
+    }
     this.#sendsAuditId = AUDIT_ID_HEADER in exchange.response.headers;
   }
 

@@ -79,7 +79,7 @@ function skip(set: ReleaseSet, { step, state }: StepStatus, now: number): SetAct
     preview: () => ({
       summary: `Lets ${describeVersion(set, target.revision)} continue to the later steps. ` +
         "Their approvals still apply, and the history records the skip.",
-      warning: "The version passes this step without evidence that it works.",
+      warning: "The version continues although this step has not shown that it works.",
     }),
     body: ({ reason }) => ({ ...target, skip: true, reason }),
   }];

@@ -24,7 +24,8 @@ import { getAccess, type SetAction } from "./set_action.ts";
 import { formatClusterNames } from "./steps.ts";
 import { describeVersion } from "./wording.ts";
 
-const FIX_SUMMARY = "The fix and later versions are promoted through their approvals and checks. " +
+const FIX_SUMMARY =
+  "The version with the fix and all later versions are promoted through their approvals and checks. " +
   "Older ones are discarded, with their approvals.";
 
 export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
