@@ -67,6 +67,8 @@ Deno.test("the error for another tool's verb or flag names the equivalent", asyn
       "promote web": '"convoy approve NAME"',
       "template ./chart": '"convoy render"',
       "list -A": '"convoy get releases"',
+      "app list": '"convoy get releases"',
+      "upgrade web chart": '"convoy wait NAME"',
       "uninstall web": '"convoy delete NAME"',
       "install web chart --version 1.0.0": '"convoy create release"',
       "freeze prod": '"convoy pause cluster/NAME --freeze --for DURATION"',
