@@ -4,9 +4,11 @@
  * requests. Other ApplicationSets are converted directly to Releases.
  * @module
  */
+import { applyExclusion, excuseExistingFailure } from "../../controllers/plan/mod.ts";
 import type { EditedSources, OpenChange, PlanSide } from "../../controllers/sources/plan/mod.ts";
 import { API_VERSION, type Cluster, type ReleaseSet } from "../../shared/api/mod.ts";
 import type { Gap } from "../../shared/api/plan/mod.ts";
+import { formatOrigin } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import type { OutputObject } from "../../shared/convert/conversion.ts";
 import { listSourceNames, readOrigin } from "../../shared/convert/follow/assemble.ts";
@@ -23,11 +25,13 @@ const SIDES = ["base", "merged"] as const;
  * Replaces the ReleaseSets of one converted Argo CD installation with their Releases. A ReleaseSet that the change
  * cannot affect is left out, so that nothing is downloaded for it. `gaps` has a message for each ReleaseSet whose
  * Releases cannot be determined.
+ * @param exclude the values of `--exclude`
  */
 export async function expandSets(
   root: ConvertedRoot,
   change: OpenChange,
   artifacts: ArtifactStore,
+  exclude: readonly string[],
 ): Promise<{ root: ConvertedRoot; gaps: Gap[] }> {
   const find = (side: PlanSide, kind: string, name: string): OutputObject | undefined =>
     root[side].objects.find((object) => object.kind === kind && object.metadata.name === name);
@@ -50,9 +54,10 @@ export async function expandSets(
     const [base, merged] = await Promise.all(
       SIDES.map((side, i) => sets[i] ? listMembers(toSet(sets[i]), side, { change, artifacts, edited }) : []),
     );
-    const gap = [merged!, base!].find((result): result is Gap => !Array.isArray(result));
     const origin = readOrigin(set);
-    if (gap) gaps.push({ ...gap, message: `${origin.kind} ${origin.namespace}/${origin.name}: ${gap.message}` });
+    const isExcluded = exclude.includes(origin.name) || exclude.includes(`${origin.namespace}/${origin.name}`);
+    const gap = weighFailures(base!, merged!, { name: origin.name, isExcluded, isEdited });
+    if (gap) gaps.push({ ...gap, message: `${formatOrigin(origin)}: ${gap.message}` });
     else {
       members.base.push(...base as OutputObject[]);
       members.merged.push(...merged as OutputObject[]);
@@ -63,6 +68,24 @@ export async function expandSets(
     objects: [...root[side].objects.filter((object) => !isSet(object)), ...members[side]],
   }));
   return { root: { ...root, base: base!, merged: merged! }, gaps };
+}
+
+/**
+ * Returns the report's entry for an ApplicationSet whose Releases are unknown before or after the change. As on a
+ * server, a failure that the base has too fails the check only if the change edits the ApplicationSet. An exclusion
+ * does not apply to a failure that the change causes.
+ */
+function weighFailures(
+  base: OutputObject[] | Gap,
+  merged: OutputObject[] | Gap,
+  { name, isExcluded, isEdited }: { name: string; isExcluded: boolean; isEdited: boolean },
+): Gap | undefined {
+  const exclusion = { name, isExcluded, hasParent: false };
+  if (Array.isArray(merged)) return Array.isArray(base) ? undefined : applyExclusion(base, exclusion);
+  if (Array.isArray(base) && merged.cause === "Failure") return merged;
+  const existing = Array.isArray(base) ? undefined : excuseExistingFailure(merged, { error: base.message });
+  if (existing && !isEdited) return existing;
+  return applyExclusion(existing ? { ...existing, cause: "Broken" } : merged, exclusion);
 }
 
 function isSet({ kind }: OutputObject): boolean {

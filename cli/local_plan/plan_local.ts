@@ -164,7 +164,7 @@ async function runEngine(
   using cleanup = new DisposableStack();
   // `computePlan` also closes `change`, but if it is aborted, it returns before it has done so.
   cleanup.defer(() => change.close());
-  const expanded = await Promise.all(converted.map((root) => expandSets(root, change, artifacts)));
+  const expanded = await Promise.all(converted.map((root) => expandSets(root, change, artifacts, exclude ?? [])));
   const roots = expanded.map(({ root }) => root);
   const { informers, targets } = createHub(roots);
   const errors: unknown[] = [];

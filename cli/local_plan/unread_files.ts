@@ -2,9 +2,11 @@
 import { posix } from "node:path";
 import { getValuesUse, type Release } from "../../shared/api/mod.ts";
 import type { NotChecked } from "../../shared/api/plan/mod.ts";
+import { formatOrigin } from "../../shared/api/state/mod.ts";
 import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";
+import { readOrigin } from "../../shared/convert/follow/assemble.ts";
 import { ArtifactError } from "../../shared/render/artifact/mod.ts";
 import {
   KUSTOMIZATION_NAMES,
@@ -13,6 +15,7 @@ import {
   recordValuesReads,
   type SourceFiles,
 } from "../../shared/render/pipeline/mod.ts";
+import { toLocalAdvice } from "./advice.ts";
 import { type ConvertedRoot, NAMESPACE, REPOSITORY } from "./conversions.ts";
 import { type Applier, SIDES } from "./entry_points/entry_point.ts";
 import { contains, createActivityTest, getFolder, matchKinds } from "./entry_points/repository.ts";
@@ -28,7 +31,10 @@ const TOOL_OBJECT = [/^apiVersion:.*\bfluxcd\./m, matchKinds("Application|Applic
 
 /**
  * Returns a note that names the changed files which no application reads. If rendering an application lists the
- * contents of a folder, every file in that folder counts as read. Removed files are never named.
+ * contents of a folder, every file in that folder counts as read.
+ *
+ * Further notes name the objects that cannot be converted, because one of them may deploy those files. Removed files
+ * are named only if there is such an object.
  */
 export async function listUnreadFiles(
   snapshots: Snapshots,
@@ -40,9 +46,11 @@ export async function listUnreadFiles(
   const isActive = createActivityTest([""]);
   const isReached = (path: string): boolean =>
     roots.some((root) => SIDES.some((side) => root[side].reached.has(`/${path}`)));
+  const broken = listBrokenObjects(roots, appliers);
+  const before = broken.length > 0 ? await listArtifact(artifacts, snapshots.base) : files;
   let unread: string[] = [];
   for (const path of changed.filter((path) => isActive(path) && !isReached(path))) {
-    if (await isDeployable(files, path)) unread.push(path);
+    if (await isDeployable(files.file(path) ? files : before, path)) unread.push(path);
   }
   const markRead = (paths: readonly string[]): void => {
     unread = unread.filter((file) => !paths.some((path) => contains(path, file)));
@@ -68,7 +76,18 @@ export async function listUnreadFiles(
     }
   }
   const message = `No application that the plan covers reads ${formatNames(unread)}`;
-  return unread.length > 0 ? [{ cause: "Limitation", message }] : [];
+  return unread.length > 0 ? [message, ...broken].map((message) => ({ cause: "Limitation", message })) : [];
+}
+
+function listBrokenObjects(roots: readonly ConvertedRoot[], appliers: readonly Applier[]): string[] {
+  const releases = roots.flatMap(({ merged }) => merged.objects).filter(({ kind }) => kind === "Release");
+  const messages = releases.map(readOrigin).flatMap((origin) => {
+    if (!origin.error) return [];
+    const title = appliers.find(({ name }) => name === origin.name)?.path ?? formatOrigin(origin);
+    const cause = toLocalAdvice(origin.error.replace(`Cannot convert ${formatOrigin(origin)}: `, ""), origin.kind);
+    return [`${title} is already broken, so the files that it deploys are unknown: ${cause}`];
+  });
+  return [...new Set(messages)];
 }
 
 async function isDeployable(files: SourceFiles, path: string): Promise<boolean> {

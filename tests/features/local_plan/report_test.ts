@@ -125,6 +125,37 @@ Deno.test("an ApplicationSet that reads another repository has an application fo
   assert.deepEqual(await listActions(clone), ["Uninstall edge", "Uninstall edge"]);
 });
 
+Deno.test("a broken ApplicationSet fails only the check of its own edits, and can be excluded", async () => {
+  await using clone = await LocalClone.open(ARGO_INPUT);
+  const teams = await TestRepository.create(clone.scratch);
+  await teams.commit({ "red/README.md": "" });
+  await using stack = new AsyncDisposableStack();
+  const server = stack.adopt(await startGitHttp(clone.scratch), (one) => one.close());
+  const set = (revision: string, path = "*") => {
+    const git = { repoURL: `${server.url}/${teams.name}`, revision, directories: [{ path }] };
+    return { "root/set.yaml": applicationSet({ git }, "{{path.basename}}", "edge") };
+  };
+  async function check(code: number, expected: RegExp, ...flags: string[]) {
+    const result = await clone.plan("--check", ...flags);
+    assert.equal(result.code, code, result.out);
+    assert.match(result.out, expected);
+  }
+  await clone.push(set("main"));
+  await clone.write(set("gone"));
+  await check(1, /ApplicationSet argocd\/set: .*gone/, "--exclude", "set");
+
+  await clone.push(set("gone"));
+  await clone.write({ "cart/deployment.yaml": deployment("cart", "cart:2") });
+  await check(0, /ApplicationSet argocd\/set: it fails with and without the change/);
+  await clone.write(set("gone", "r*"));
+  await check(2, /Repair set, or exclude it with --exclude set/);
+  await check(0, /set is excluded from the check/, "--exclude", "argocd/set");
+
+  await stack.disposeAsync();
+  await check(2, /cannot be reached.*--exclude/);
+  await check(0, /set is excluded from the check/, "--exclude", "set");
+});
+
 Deno.test("an ApplicationSet that reads pull requests matters only if it is edited, and passes", async () => {
   const generator = { pullRequest: { github: { owner: "example", repo: "apps" } } };
   const set = (name: string) => ({ "root/set.yaml": applicationSet(generator, name, "in-cluster") });
