@@ -1,8 +1,15 @@
 /** Holds a rollout back until its lower cluster waves and its dependencies are ready. @module */
-import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
+import {
+  activeRender,
+  appliedRender,
+  type Release,
+  RELEASE_INVENTORIES,
+  type ReleaseInventory,
+} from "../../api/mod.ts";
 import {
   activePin,
   describeNotReady,
+  describeUnhealthy,
   isObservedApplication,
   isSyncedByReport,
   readReleaseState,
@@ -13,13 +20,14 @@ import { findCondition } from "../../kube/controller/mod.ts";
 import { getRelease } from "../../hub/mod.ts";
 import { Blocked, dependencyKeys, FAST_POLL_MS, releasesOfTenant, toObjectKey } from "../common/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
-import { isRollbackTarget, type PendingRollout, type SettledState } from "../desired/mod.ts";
+import { hasUnappliedSettings, isRollbackTarget, type PendingRollout, type SettledState } from "../desired/mod.ts";
 import { relatedReleases } from "../peers/foreign_releases.ts";
 import { checkLowerWaves, type DescribeUnready, listLowerWaves } from "./cluster_wave.ts";
 import { checkCycle, checkDependencies, listHealthDependencies } from "./dependencies.ts";
 import type { GateContext } from "../context.ts";
 import { withCarriedRevisions } from "../../hub/unaffected/mod.ts";
 import { checkToolHasApplied } from "./converted_order.ts";
+import { wasStopped } from "./resume.ts";
 
 const HEARTBEAT_POLL_MS = 1_000;
 
@@ -58,8 +66,11 @@ export async function checkPredecessors(ctx: GateContext, desired: PendingRollou
       ? `its GitRepository has not fetched this commit yet; convoy sync gitrepo/${name} -n ${namespace} fetches it now`
       : "it has not applied this revision yet";
   };
+  // A resume of the deployed Render needs only that the other Releases run, even if they have a change that waits.
+  const isResume = rendered.renderRef === appliedRender(status)?.renderRef && desired.cluster.change === undefined &&
+    wasStopped(ctx);
   const describeUnready: DescribeUnready = (other, until) =>
-    isLeftToTool(other, until)
+    isLeftToTool(other, until) || (isResume && isRunning(other, wallTime))
       ? undefined
       : describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ?? describeLag(other);
   const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
@@ -88,6 +99,15 @@ function isLeftToTool(other: Release, until: string): boolean {
   return isObservedApplication(other) &&
     (until === "Applied" || (Applied.current?.status === "False" && !other.status!.next) ||
       isSyncedByReport(InSync.current));
+}
+
+/** Whether a Release is deployed and healthy, is not scaled to zero, and is in no rollout. */
+function isRunning(other: Release, now: number): boolean {
+  const { spec, status } = other;
+  if (!status || spec.observeOnly || spec.desiredState === "Suspended" || spec.desiredState === "Retired") return false;
+  const applied = appliedRender(status);
+  return applied !== undefined && applied === activeRender(status) && !hasUnappliedSettings(other, now) &&
+    !status.history?.some(({ result }) => result === "Progressing") && !describeUnhealthy(readReleaseState(other));
 }
 
 /** Returns `Blocked` while a ReleaseSet has yet to create a Release of a lower cluster wave. */

@@ -7,6 +7,14 @@ import { overridesDigest, type PendingRollout, settingsDigest } from "../desired
 import { holdsWorkloads, selectRolloutHooks } from "../diff/mod.ts";
 import { formatNamespaceFlag } from "../../api/state/mod.ts";
 
+/** Whether the last apply has scaled the workloads to zero, whatever `spec.desiredState` says now. */
+export function wasStopped({ release, status, wallTime }: Uses<"release" | "status" | "wallTime">): boolean {
+  const stopped: Release = { ...release, spec: { ...release.spec, desiredState: "Suspended" } };
+  // One of the digests can have changed together with the resume.
+  return status.appliedSettings === settingsDigest(stopped) ||
+    status.appliedOverrides === overridesDigest(stopped, wallTime);
+}
+
 export function checkResumed(
   { release, status, wallTime }: Uses<"release" | "status" | "wallTime">,
   { plan, rendered, objects, cluster }: PendingRollout,
@@ -16,10 +24,7 @@ export function checkResumed(
     installState(status, cluster.change === "Replaced") !== "Installed" ||
     activeRender(status) !== appliedRender(status)
   ) return undefined;
-  const stopped: Release = { ...release, spec: { ...release.spec, desiredState: "Suspended" } };
-  // One of the digests can have changed together with the resume.
-  const isStopped = status.appliedSettings === settingsDigest(stopped) ||
-    status.appliedOverrides === overridesDigest(stopped, wallTime);
+  const isStopped = wasStopped({ release, status, wallTime });
   const last = status.history?.at(-1);
   // Without a record of the request, the history names only a change of the spec.
   const isResume = last?.trigger === "Resume" ||

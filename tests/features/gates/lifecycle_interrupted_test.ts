@@ -447,6 +447,44 @@ Deno.test("an unhealthy lower cluster wave blocks Resume, but not a mutation or 
   assert.equal(await readReplicas(simulation), 3);
 });
 
+Deno.test("Resume waits for the workloads of a lower cluster wave, but not for its pending change", async () => {
+  await using simulation = await Simulation.start();
+  const push = (n: number) =>
+    simulation.push({
+      ...files({ db: deployment("db", { image: `db:${n}` }) }, "low"),
+      "shop/web.yaml": deployment("web", { image: `web:${n}` }),
+    });
+  async function applyLow(spec: object) {
+    await simulation.apply(RELEASES, {
+      apiVersion: API_VERSION,
+      kind: "Release",
+      metadata: { name: "low", namespace: "default" },
+      spec: { ...SPEC, source: { git: { repository: "apps", path: "low" } }, ...spec },
+    });
+    await simulation.runUntilIdle(MINUTE);
+  }
+  async function request(action: "Suspend" | "Resume") {
+    await requestAction(simulation, action);
+    await simulation.runUntilIdle(MINUTE);
+    return await readReplicas(simulation);
+  }
+  await push(1);
+  await simulation.applyRelease({ ...SPEC, clusterWave: 1 });
+  await applyLow({});
+  const { renderRef } = (await getRelease(simulation)).status!;
+  await applyLow({ syncPolicy: "Manual" });
+  await push(2);
+  assert.deepEqual([await request("Suspend"), await request("Resume")], [0, 1]);
+
+  await applyLow({ syncPolicy: "Manual", desiredState: "Suspended" });
+  assert.deepEqual([await request("Suspend"), await request("Resume")], [0, 0]);
+  await applyLow({ syncPolicy: "Manual" });
+  assert.equal(await readReplicas(simulation), 1);
+  // The Release's own change still waits for that of the lower wave.
+  assert.match(await readCondition(simulation, "Applied"), /^Unknown WaitingForClusterWave/);
+  assert.equal((await getRelease(simulation)).status!.renderRef, renderRef);
+});
+
 Deno.test("status.next reports the pinned Render while a Release is suspended and pinned", async () => {
   await using simulation = await startWithRelease({ cfg: configMap("cfg", { n: "1" }) });
   const first = (await getRelease(simulation)).status!.renderRef;
