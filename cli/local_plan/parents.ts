@@ -66,11 +66,10 @@ function renameOrigin(origin: ReportOrigin, { path }: Applier): ReportOrigin {
 }
 
 /**
- * Rewrites a message about an Application that Convoy has generated, so that it names the path which the Application
- * renders. Only known phrases such as `--exclude NAME` are changed, because elsewhere the same word can be the name of
- * a folder.
+ * Replaces the name of a generated Application in a message with the path that it renders, because users know only the
+ * path. It replaces the name only in known phrases such as `--exclude NAME`, because a folder can have that name too.
  */
-function renameIn(message: string, { name, path }: Applier): string {
+export function renameIn(message: string, { name, path }: Applier): string {
   const escaped = RegExp.escape(name);
   return message.replace(new RegExp(`\\bApplication [\\w-]+/${escaped}: `), "")
     .replace(new RegExp(`(?<=Repair |--exclude )${escaped}(?![\\w/-])|^${escaped}(?= is excluded)`, "g"), () => path);

@@ -2,7 +2,6 @@
 import { posix } from "node:path";
 import { getValuesUse, type Release } from "../../shared/api/mod.ts";
 import type { NotChecked } from "../../shared/api/plan/mod.ts";
-import { formatOrigin } from "../../shared/api/state/mod.ts";
 import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";
@@ -20,6 +19,7 @@ import { type ConvertedRoot, NAMESPACE, REPOSITORY } from "./conversions.ts";
 import { type Applier, SIDES } from "./entry_points/entry_point.ts";
 import { contains, createActivityTest, getFolder, matchKinds } from "./entry_points/repository.ts";
 import { admit } from "./hub.ts";
+import { renameIn } from "./parents.ts";
 import type { Snapshots } from "./snapshots.ts";
 
 const MANIFEST = [/^apiVersion: *\S/m, /^kind: *\S/m, /^metadata:/m];
@@ -83,9 +83,11 @@ function listBrokenObjects(roots: readonly ConvertedRoot[], appliers: readonly A
   const releases = roots.flatMap(({ merged }) => merged.objects).filter(({ kind }) => kind === "Release");
   const messages = releases.map(readOrigin).flatMap((origin) => {
     if (!origin.error) return [];
-    const title = appliers.find(({ name }) => name === origin.name)?.path ?? formatOrigin(origin);
-    const cause = toLocalAdvice(origin.error.replace(`Cannot convert ${formatOrigin(origin)}: `, ""), origin.kind);
-    return [`${title} is already broken, so the files that it deploys are unknown: ${cause}`];
+    const applier = appliers.find(({ name }) => name === origin.name);
+    // The text starts with the object's kind and name.
+    const text = toLocalAdvice(origin.error, origin.kind);
+    const cause = applier ? `${applier.path}: ${renameIn(text, applier)}` : text;
+    return [`An application that may deploy those files is already broken: ${cause}`];
   });
   return [...new Set(messages)];
 }

@@ -164,7 +164,7 @@ Deno.test("convoy render warns about an invalid Convoy object, without quoting a
   assert.ok((await run({ "web.yaml": TYPO }, "render @")).lines[0]!.endsWith(`Release web is invalid: ${TYPO_ERROR}`));
   const files = { "app/web.yaml": `${RELEASE}  timeout: \${A}\n`, "vars.yaml": "A: hunter2" };
   const [warning] = (await run(files, "render @/app --vars-file @/vars.yaml")).lines;
-  assert.match(warning!, /^warning: .* is invalid: spec.timeout: pass the output/);
+  assert.match(warning!, /^warning: .* is invalid: spec.timeout: to see the cause, pass the output/);
 });
 
 Deno.test("convoy validate does not require the objects that another one references", async () => {

@@ -324,7 +324,7 @@ Deno.test("a change that no application reads names a broken chart that may defi
     const { code, out } = await clone.plan("--entry", "apps", "--check");
     assert.equal(code, 0, out);
     assert.match(out, /No application that the plan covers reads cart\/deployment\.yaml/);
-    assert.match(out, /- apps is already broken, so the files that it deploys are unknown: .*nil pointer/);
+    assert.match(out, /may deploy those files is already broken: apps: cannot build .*nil pointer/);
   }
 });
 

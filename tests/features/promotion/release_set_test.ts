@@ -128,7 +128,7 @@ Deno.test("a ReleaseSet rolls each template out to the canary, and to the other 
   assert.match(await convoy("approve", "web", "--reason", "looks good"), confirmation);
   const second = await waitForReason(system, "Succeeded");
   const head =
-    /^NAME +CLUSTERS +READY +UPDATED +SUCCEEDED +FAILED +UNREACHABLE +ROLLOUT +REASON +AGE\nweb +3 +3 +2 +2 +0 +0 +True +Succeeded /;
+    /^NAME +CLUSTERS +READY +UPDATED +FAILED +UNREACHABLE +ROLLOUT +REASON +AGE\nweb +3 +3 +2 +0 +0 +True +Succeeded /;
   assert.match(await convoy("get", "releasesets"), head);
   assert.match(
     await convoy("events", "releaseset/web"),
