@@ -1,7 +1,8 @@
-/** Predicts from the arguments whether a command will render, before its modules are loaded. @module */
+/** Predicts from the arguments whether a command will render manifests, before the command's modules load. @module */
 
 /**
- * Guesses whether the command needs the render engines, so that they can start early. A wrong guess only costs time.
+ * Guesses whether the command needs the Helm or Kustomize engine, so that the caller can start the engines early. A
+ * wrong guess only costs time.
  */
 export function needsEngines([command, ...args]: readonly string[]): boolean {
   if (command === "plan") return args.includes("--local");

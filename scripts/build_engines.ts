@@ -58,8 +58,8 @@ const PATCHES: Record<string, Patch[]> = {
     ["[]*Draft{Draft4, Draft6, Draft7, Draft2019, Draft2020}", "[]*Draft{d}"],
     ["vocabs := d.activeVocabs(", "d.draft.compile(); $&"],
   ],
-  // `deferDefinitions` stores each OpenAPI definition as an unparsed string. These patches parse it at the only two
-  // places where Kustomize reads a definition.
+  // `deferDefinitions` stores each OpenAPI definition as a JSON string. Kustomize reads definitions in only two places,
+  // and these patches parse the string there.
   [`${OPENAPI}/openapi.go`]: [
     ["return &ResourceSchema{Schema: rs}", "parseDeferred(rs); $&"],
     ["res, _, err := ref.GetPointer().Get(root)", "parseReferenced(root, ref); $&"],
@@ -109,8 +109,8 @@ async function updateFile(path: string, generate: () => Uint8Array): Promise<voi
 }
 
 /**
- * Writes `content` compressed, unless the file already has it. The uncompressed contents are compared, because
- * compression is slow and its output depends on the library's version.
+ * Compresses `content` and writes it to `path`, unless the file is up to date. It compares the uncompressed contents,
+ * because compression is slow and its output depends on the library's version.
  */
 async function updateCompressed(path: string, content: Uint8Array): Promise<void> {
   const committed = await Deno.readFile(path).then((data) => zstdDecompressSync(data), () => undefined);
@@ -251,9 +251,9 @@ function digest(data: Uint8Array): string {
   return createHash("sha256").update(data).digest("hex");
 }
 
-/** Compresses with zstd. The header has the size, so the decoder can write to its output without a window buffer. */
+/** Compresses with zstd. The header records the uncompressed size, so the decoder needs no intermediate buffer. */
 function compress(data: Uint8Array): Uint8Array {
-  // Deno's types lack `pledgedSrcSize`, so they reject it in a literal argument.
+  // Deno's types lack `pledgedSrcSize`. The type checker rejects it in an inline argument, but not in a variable.
   const options = { pledgedSrcSize: data.length, params: { [constants.ZSTD_c_compressionLevel]: 19 } };
   return zstdCompressSync(data, options);
 }

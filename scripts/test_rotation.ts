@@ -4,9 +4,10 @@ import { findFiles } from "./repository.ts";
 import { estimateSeconds, findServiceSuite, getTime } from "./test_suites.ts";
 
 /**
- * The expensive test files are spread over this many CI runs, called turns. CI also cycles through three values of
- * `CONVOY_RESTART`, which selects how tests restart the controllers. This number must not be a multiple of three, or a
- * file would always run with the same value.
+ * The number of CI runs (*turns*) in one rotation. Each turn runs a share of the expensive test files.
+ *
+ * This number must not be a multiple of three. CI also cycles through three values of `CONVOY_RESTART`, which selects
+ * how tests restart the controllers. With a multiple of three, a file would always get the same value.
  */
 export const TURNS = 11;
 
@@ -34,8 +35,9 @@ export const MAIN_PATHS: readonly string[] = [
 ].map((file) => `tests/external/${file}`).concat("tests/random/whole/whole_test.ts", "tests/upgrade/upgrade_test.ts");
 
 /**
- * A test file runs in only some CI runs if its CPU time in tests/times.json exceeds this. Smaller files cover the same
- * features. The limit does not apply to files that need an external service, such as a cluster or a browser.
+ * A test file is large if its CPU time in tests/times.json exceeds this. CI runs large files in rotation, because
+ * smaller files cover the same features. The limit does not apply to files that need an external service, such as a
+ * cluster or a browser.
  */
 const LARGE_SECONDS = 3;
 

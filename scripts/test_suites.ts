@@ -24,8 +24,8 @@ export interface Group {
 }
 
 /**
- * The most CPU time and elapsed time, in seconds, that a test file may take according to tests/times.json to be part of
- * `deno task test`. That task must finish in under two minutes on two slow cores.
+ * The maximum CPU time and elapsed time, in seconds, of a test file in `deno task test`. The times come from
+ * tests/times.json. The whole task must finish in under two minutes on two slow cores.
  */
 const QUICK_LIMITS: FileTime = [1, 10];
 /** A file without a record counts as quick, so that a new test runs by default. */

@@ -64,18 +64,20 @@ const ALL_SOURCES = {
 };
 
 /**
- * Serves `releases/source`. By default, it responds with the Release's source object, such as a GitRepository, reduced
- * to the fields about the artifact that this Release uses. The query parameter `part` selects another response. Below,
- * an application is a Release or a ReleaseSet, and a parent is a Release that applies other applications.
- * - `values`: the same fields for the repository of the Release's Helm values.
- * - `images`: the same fields for the image registry that `registry` names.
+ * Serves `releases/source`. By default, it returns the Release's source object, such as a GitRepository. The response
+ * has only the fields about this Release's artifact.
+ *
+ * The query parameter `part` selects another response. Below, an application is a Release or a ReleaseSet, and a parent
+ * is a Release that applies other applications.
+ * - `values`: like the default response, but for the repository of the Release's Helm values.
+ * - `images`: like the default response, but for the image registry that `registry` names.
  * - `carried`: the default response, plus the status that the Release will record for fetched commits that do not
- *   affect it. Clients cannot compute this status, because the response omits the paths that a commit changes.
- * - `supply`: why this Release has not received the values that it reads from objects, such as ConfigMaps, that other
- *   Releases deploy at `revision`. The label selector `releases` asks the same for further Releases.
- * - `commit`: the commit to look up in the application's status to learn the result of `revision`. The two can differ,
- *   for example if Convoy never fetched `revision` on its own. With `step`, the response also has the result itself: up
- *   to that step of a ReleaseSet, or for the whole application if `step` is 0.
+ *   affect it. Clients cannot compute that status, because the response omits the changed paths.
+ * - `supply`: why the Release does not have its values from `revision` yet, if it reads them from an object that
+ *   another Release applies, such as a ConfigMap. The label selector `releases` adds more Releases to the response.
+ * - `commit`: the commit under which the application's status records the result of `revision`. It can differ from
+ *   `revision`, for example if Convoy fetched `revision` only together with a later commit. With `step`, the response
+ *   also has the result up to that step of a ReleaseSet. Step 0 means the whole application.
  * - `family`: for a parent, the result of the commit `revision` in the applications below it.
  * - `gaps`: for a parent, the applications below it that have not deployed `revision` to all their clusters.
  * - `changes`: the commits between `from` and `revision`.

@@ -194,7 +194,7 @@ export interface PrinterColumn {
   format?: string;
   /** Columns with a priority above 0 are shown only with `-o wide`. */
   priority?: number;
-  /** A column for programs. A Table has it only if the Accept header has the parameter `columns=all`. */
+  /** A column meant for programs, not people. A Table includes it only if the Accept header has `columns=all`. */
   isHidden?: true;
   /**
    * Computes a cell such as `2/3` for a built-in kind, instead of `jsonPath`. `now` is in epoch milliseconds. `revision`

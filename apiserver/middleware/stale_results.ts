@@ -1,6 +1,6 @@
 /**
- * Tells clients when a condition is stale because the loop that writes it has stopped or is behind. It marks table
- * cells and adds warnings, but serves the objects themselves as they are stored.
+ * Tells clients when a condition is stale, which means that its control loop has stopped or is lagging. The middleware
+ * shows "Stale" in table cells and adds warnings. It does not change the objects that it serves.
  * @module
  */
 import {

@@ -29,8 +29,8 @@ export interface StartApiServerOptions {
   /** Serves only Convoy's group, behind the host's kube-apiserver. @default false */
   aggregated?: boolean;
   /**
-   * Whether to monitor the heartbeats that the controller manager and the observer write to Leases. If one stops, table
-   * cells and `Warning` headers mark the conditions that its process writes as stale.
+   * Whether to monitor the heartbeats that the controller manager and the observer write to Leases. If a process stops
+   * sending heartbeats, its conditions are marked as stale in table cells and `Warning` headers.
    * @default false
    */
   monitorObserver?: boolean;

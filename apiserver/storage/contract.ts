@@ -35,9 +35,10 @@ export interface ListOptions {
   /** Lists the state at this revision instead of the current state. Continue tokens depend on it. */
   revision?: number | undefined;
   /**
-   * Lets a store skip reading or decoding values. It receives an object's summary: JSON with only the `namespace`,
-   * `labels` and `ownerReferences` of its `metadata`. If it returns false, the listed item has the summary in place of
-   * the full value. A terminating object is never summarized. By default, all values are read.
+   * Lets a store skip reading or decoding values. The store calls this function with an object's summary: JSON with
+   * only the `namespace`, `labels` and `ownerReferences` of its `metadata`. If the function returns false, the store
+   * may list the summary in place of the full value. A terminating object is never summarized. By default, all values
+   * are read.
    */
   needsValue?: ((summary: string) => boolean) | undefined;
 }

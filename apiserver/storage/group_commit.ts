@@ -26,7 +26,7 @@ export class WriteRejected extends Error {
 }
 
 /**
- * The number of event loop turns to wait to be sure that Deno has read its sockets. While `setImmediate` callbacks are
+ * After this many event loop turns, Deno is certain to have read its sockets. While `setImmediate` callbacks are
  * pending, Deno reads sockets only once in 61 turns. The wait is cheap, because an empty turn takes microseconds.
  */
 const TURNS_PER_READ = 64;
@@ -61,8 +61,8 @@ export class GroupCommit {
   #schedule(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    // Controllers in this process react to each commit with further writes. Wait for extra turns now and then, so that
-    // this chain of writes does not starve the sockets.
+    // Controllers in this process react to each commit with further writes. This chain of writes could keep Deno from
+    // reading network requests. So after `MAX_UNREAD_MS`, wait enough event loop turns for Deno to read its sockets.
     const isReadDue = performance.now() - this.#socketsReadAt > MAX_UNREAD_MS;
     afterTurns(isReadDue ? TURNS_PER_READ : 1, () => {
       if (isReadDue) this.#socketsReadAt = performance.now();

@@ -16,7 +16,10 @@ const PREFIX = `/${GROUP}/${RELEASES.plural}/`;
  */
 const BATCH_SIZE = 16;
 
-/** Returns a function that lists the namespaces that contain Releases and in which a user may list them. */
+/**
+ * Returns a function that finds the namespaces in which a user may list Releases. It skips namespaces that have no
+ * Releases.
+ */
 export function createNamespaceLister(storage: Storage, authorizer: Authorizer): ListNamespaces {
   const { group, version, plural: resource } = RELEASES;
   const access = {

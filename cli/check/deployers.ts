@@ -14,14 +14,15 @@ import type { Finding } from "./finding.ts";
 const MAX_LISTED = 5;
 const check = "migration";
 /**
- * Selects the Releases that only observe their application, and whose Argo CD or Flux object is in a state other than
- * Active. The server does the filtering, so that a large installation need not return all its Releases.
+ * Selects the Releases that Convoy only observes, and whose Argo CD or Flux object is not active, for example because
+ * it is suspended or deleted. The API server filters the list, so that it need not return all Releases.
  */
 const fieldSelector = "spec.observeOnly=true,status.toolObject.state!=,status.toolObject.state!=Active";
 
 /**
- * Returns failures for applications that no tool deploys, and a warning if it is unknown whether one does.
- * @param allNamespaces checks all namespaces, or only the connection's if the user may not list all Releases
+ * Returns failures for the applications that no tool deploys. Adds a warning if Convoy cannot tell whether Argo CD or
+ * Flux deploys an application.
+ * @param allNamespaces checks all namespaces. If that is forbidden, only the current namespace is checked
  */
 export async function checkDeployers(api: ApiConnection, allNamespaces: boolean): Promise<Finding[]> {
   const query = { fieldSelector, ...!allNamespaces && { namespace: api.namespace } };

@@ -50,8 +50,8 @@ function isReaderBinding({ roleRef }: Binding, account: ObjectMeta): boolean {
 
 /**
  * Plans a ClusterRole that can read every kind that the cluster serves, except Secrets. The rules list each group and
- * resource by name. A wildcard for groups would include the core group and its Secrets, and one for resources would
- * include subresources on which a GET opens a console or a proxy.
+ * resource by name, because wildcards would grant too much. A group wildcard includes the core group and its Secrets. A
+ * resource wildcard includes subresources, where a GET can open a console or a proxy.
  */
 async function planReaderRole(client: KubeClient, account: ObjectMeta, clock: Clock): Promise<Change> {
   const served = (await createRestMapper(client, { clock }).resources())

@@ -25,15 +25,15 @@ export function suggestKubeconfig(): string {
 }
 
 /**
- * Returns the actual location of the data directory, without creating anything. In a checkout, that is the target of
- * the symlink, which stays valid if the symlink is deleted.
+ * Returns the actual location of the data directory, without creating anything. If `path` is or will be a symlink into
+ * `.git`, returns the symlink's target. Otherwise, returns `path`.
  */
 export function locateDataDirectory(path: string): string {
   const store = findStore(path);
   return store !== undefined && mayLink(path, store) ? store : path;
 }
 
-/** Creates the data directory, and returns the same path as {@link locateDataDirectory}. */
+/** Creates the data directory. Returns the target if `path` is a symlink into `.git`, and `path` otherwise. */
 export function createDataDirectory(path: string): string {
   const store = findStore(path);
   let isLinked = false;
@@ -45,7 +45,8 @@ export function createDataDirectory(path: string): string {
   }
   if (isLinked) return store!;
   hideFromGit(path);
-  // An existing real directory is not moved. It becomes a nested repository instead, which `git clean` skips.
+  // `.convoy` already exists as a real directory, so the data stays in the work tree. Make the directory a nested Git
+  // repository, so that `git clean` skips it.
   if (store && fs.lstatSync(path).isDirectory()) runGit(path, "init", "--template=");
   return path;
 }
@@ -116,8 +117,8 @@ function getLinkTarget(path: string, store: string): string {
 }
 
 /**
- * Writes a .gitignore into the directory, so that `git add` skips its credentials. It does nothing if the directory may
- * hold the user's own files, because it has a custom name and is not empty.
+ * Writes a .gitignore into the directory, so that `git add` skips the credentials in it. A directory with a custom name
+ * gets the file only if it is empty. Otherwise the .gitignore could hide the user's own files.
  */
 function hideFromGit(path: string): void {
   try {

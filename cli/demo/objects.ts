@@ -22,7 +22,10 @@ export const AUTHOR = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@con
 /** A second commit author, so that searching by author in the demo narrows the results. */
 const BOT = "Image updater <updater@convoy.invalid>";
 const GIT_VARIABLES = { GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG_NOSYSTEM: "1", GIT_ATTR_NOSYSTEM: "1" };
-/** The repository can have its own settings and hooks. Maintenance would go on writing after a command has ended. */
+/**
+ * Overrides the repository's own Git settings and hooks. Automatic maintenance is off, because it would keep writing to
+ * the repository after git exits.
+ */
 const GIT_SETTINGS = [
   "init.templateDir=",
   "core.hooksPath=/dev/null",

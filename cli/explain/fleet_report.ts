@@ -16,9 +16,10 @@ interface ProblemGroup extends Pick<Problem, "summary" | "origin" | "note" | "is
   /** For a problem of a Release: the names of the Releases and ReleaseSets that wait for that Release. */
   waiting?: string[];
   /**
-   * The other objects that suffer from the problem. For a problem of a Cluster or a source, these are the objects that
-   * it affects. For a problem of a Release, they are the same objects as in `waiting`, and the field is set only to
-   * provide their names in Argo CD or Flux (`title`). It is unset if none of them has such a name.
+   * The other objects that the problem affects, such as the Releases on an unreachable Cluster.
+   *
+   * For a problem of a Release, these are the objects that `waiting` names. The report then includes this field only if
+   * one of them has a `title`, which is its name in Argo CD or Flux.
    */
   affected?: ProblemObject[];
   /** The command that the report suggests as the next step, for the first entry of `objects`. */

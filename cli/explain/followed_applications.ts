@@ -27,20 +27,20 @@ export interface FollowedApplications {
   total: number;
   /** Maps the name of each application's Release to the name that the application has in Argo CD or Flux. */
   titles: Record<string, string>;
-  /** The number of those that Convoy deploys. */
+  /** The number of applications that Convoy deploys. */
   switched: number;
-  /** The names of the applications that no tool deploys (`Neither`), or whose deployer is not known (`Unknown`). */
+  /** Application names in two lists: `Neither` if no tool deploys the application, `Unknown` if Convoy cannot tell. */
   deployers: Record<Exclude<Deployer["type"], "Tool" | "Convoy">, string[]>;
   /**
    * The applications that were handed over to Convoy with `convoy switch`, but that Argo CD or Flux manages again,
    * although nobody ran `convoy switch --back`.
    */
   returned: { name: string; message: string }[];
-  /** The number of those that match Git and are healthy. */
+  /** The number of applications that match Git and are healthy. */
   ready: number;
   /**
-   * The applications that are not ready, with the most urgent state first. Within a state, one application for each
-   * distinct cause comes before the applications that repeat a cause.
+   * The applications that are not ready, with the most urgent state first. Within a state, the causes take turns, so
+   * that a truncated list shows as many as possible. For example, the causes A, A, A, B are ordered A, B, A, A.
    */
   problems: { name: string; state: OverallState; reason: string; cause: string; origin?: string | undefined }[];
   /** The names of those with `convertedFrom.differences`. */

@@ -57,8 +57,9 @@ export interface ReleaseReport {
   state: OverallState;
   flags: Flag[];
   /**
-   * The recorded errors that explain the state Failing or Uncompared, and empty in other states. Uncompared means that
-   * Convoy cannot compare an application that Argo CD or Flux deploys with its cluster.
+   * The recorded errors that explain why the Release's state is Failing or Uncompared. The list is empty in other
+   * states. Uncompared means that Argo CD or Flux deploys the application, and Convoy cannot compare its manifests with
+   * the cluster.
    */
   failures: Failure[];
   cluster: string;

@@ -38,8 +38,8 @@ export interface ClusterObjects {
   /** Why something could not be read, by kind or as `KIND NAMESPACE/NAME`. */
   unreadable: Map<string, string>;
   /**
-   * The Argo CD or Flux objects whose reconciliation `convoy switch` has turned off, as `KIND NAMESPACE/NAME`. It omits
-   * entry points, which are the objects that were applied by hand, such as the top Application.
+   * The Argo CD or Flux objects that `convoy switch` has stopped from reconciling, as `KIND NAMESPACE/NAME`. The set
+   * omits entry points. An entry point is an object that was applied by hand, such as the top Application.
    */
   stopped?: ReadonlySet<string>;
 }
@@ -49,9 +49,8 @@ export interface Selection {
   /** Empty if the entry point is made up from `--path`. */
   entries: Deployer[];
   /**
-   * Argo CD or Flux objects whose reconciliation `convoy switch` has turned off, and whose parent object is gone.
-   * Having no parent, they look like entry points (objects that were applied by hand), but do not count as such. They
-   * were removed from Git, and remain on the cluster only because of the switch.
+   * The Argo CD or Flux objects that `convoy switch` has stopped, and that remain on the cluster although they were
+   * removed from Git. They have lost their parent object, so they look like entry points. `entries` omits them.
    */
   leftovers: Deployer[];
   hasPath: boolean;

@@ -66,10 +66,9 @@ function listOwnerKeys(object: JsonObject): string[] {
 }
 
 /**
- * Whether the object is a HelmRelease that a ResourceSet of the Flux Operator generates. `convoy bootstrap` does not
- * copy such a HelmRelease into `spec.render.convert.objects`, because the copy would miss later commits to the
- * ResourceSet. It does copy a generated Kustomization, which is the only way to find the applications below that
- * Kustomization.
+ * Whether the object is a HelmRelease that a Flux Operator ResourceSet generates. `convoy bootstrap` leaves such a
+ * HelmRelease out of `spec.render.convert.objects`, because a copy would miss later commits to the ResourceSet. A
+ * generated Kustomization is copied anyway, because Convoy needs it to find the applications below it.
  */
 function isGeneratedChart(object: JsonObject): boolean {
   return object["kind"] === "HelmRelease" && findResourceSet(object) !== undefined;

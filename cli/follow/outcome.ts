@@ -91,7 +91,8 @@ export function assessApplications(
     const finding = describeComparison(release, observation, byKey.get(`${resource.kind}/${name}`), missing);
     const isCompared = !finding || finding.cause === "Differing";
     const isUnread = !finding && DEPLOYER_GROUPS.has(convertedFrom?.kind ?? "") && !release.status?.toolObject;
-    // A missing object is already reported as a difference, so it is not also reported as unhealthy.
+    // An object that is missing from the cluster also makes the Release unhealthy. To avoid reporting it twice, an
+    // application with a comparison finding counts as unhealthy only if one of its objects is degraded.
     const isOnlyMissing = finding && !release.status?.healthSummary?.degraded;
     const findings: Finding[] = [
       ...isUnread ? [{ cause: "Pending", detail: "" } as const] : [],
@@ -133,8 +134,8 @@ function describeComparison(
   if (comparison === "Unregistered") {
     return { cause: "Cluster", detail: `convoy cluster add CONTEXT --name ${cluster.name}` };
   }
-  // Convoy cannot compare an application with its cluster if it may not read a Secret that the application needs for
-  // rendering (the first case), or that is one of the application's own objects (the second case).
+  // Convoy cannot compare the application with the cluster if it may not read a Secret. Either the render needs that
+  // Secret (`SECRET_UNREADABLE`), or the application deploys it (`SecretDenied`).
   const isWithheld = obstacle?.reason === SECRET_UNREADABLE ||
     (obstacle?.type === "InSync" && isKubeMessage(obstacle.message, "SecretDenied"));
   if (isWithheld) return { cause: "Withheld", detail: "" };
@@ -170,9 +171,8 @@ function groupByCause(found: readonly Reported[]): [detail: string, members: Rep
   const equal = Map.groupBy(found, omitOrigin);
   const groups = Map.groupBy(found, (one) => {
     const text = omitOrigin(one);
-    // Do not replace names with placeholders if several applications already have this exact message. Do not replace
-    // them in a message about a missing Secret or Cluster either, because the user needs the name to copy or register
-    // it.
+    // Keep the names in the message if several applications have this exact message, because they already form a group.
+    // Also keep them if a Secret or Cluster is missing, because the user needs to know which one to copy or register.
     if (equal.get(text)!.length > 1 || one.cause === "Secret" || one.cause === "Cluster") return text;
     const withoutFile = replaceWord(replaceWord(text, one.origin?.file, "<file>"), one.name, "<release>");
     return replaceWord(withoutFile, one.origin?.name, "<name>");

@@ -40,7 +40,7 @@ export async function waitForApplications(
     if (!applied || applied.status === "Unknown") return { pending };
     const isNewest = root.status?.source?.revision === source.status?.artifact?.revision;
     if (applied.status === "True") {
-      // Check the GitRepository too. While it cannot fetch, `root`, the Release that converts the repository, keeps
+      // Check the GitRepository too, because a failed fetch does not show in the root Release. The Release keeps
       // `Applied=True` for the last commit that was fetched.
       const ready = findCondition(source.status?.conditions, "Ready");
       if (ready?.status === "False" && isCurrent(ready, source)) {

@@ -15,9 +15,9 @@ export function withoutStop(live: JsonObject): JsonObject {
 }
 
 /**
- * Whether `convoy switch` has stopped this Argo CD or Flux object so that a Release can replace it, and the object is a
- * child: another Application, ApplicationSet or Kustomization creates it. Returns false for an object that is applied
- * by hand, such as the top Application. The command's annotation marks those with `isEntryPoint`.
+ * Whether `convoy switch` has stopped this Argo CD or Flux object, and the object is a child. A child is an object that
+ * another Application, ApplicationSet or Kustomization creates. An object that was applied by hand, such as the top
+ * Application, is not a child, and has `isEntryPoint` in its switch annotation.
  */
 export function isStoppedChild(live: JsonObject): boolean {
   const record = parseJsonObject(getString(live, "metadata", "annotations", SWITCH_RECORD));

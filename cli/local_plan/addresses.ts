@@ -1,7 +1,8 @@
 /**
- * Decides whether a download may use the user's credentials. It may if the base commit, with which the working tree is
- * compared, already names the download's address, or if the user passes its host to `--allow-host`. Other addresses get
- * no credentials, because the edits that are being planned could name any server.
+ * Decides whether a download of `convoy plan --local` may use the user's credentials. The change under review could
+ * name any server, so an address gets credentials in only two cases:
+ * - the base commit (the commit without the change) already names the address
+ * - the user passes the address's host to `--allow-host`
  * @module
  */
 import { SourceFailure } from "../../controllers/sources/common/mod.ts";
@@ -15,8 +16,8 @@ export interface SourceAddress {
   host: string;
   id: string;
   /**
-   * A prefix of `id`. If the base commit names this address, every address whose `id` starts with the prefix is trusted
-   * too, such as the other OCI repositories in the same folder.
+   * The prefix of `id` that Convoy trusts if the base commit names this address. For example, the scope of the OCI
+   * repository `ghcr.io/team/web` covers everything below `ghcr.io/team/`.
    */
   scope: string;
 }
@@ -46,8 +47,8 @@ export function toRegistryAddress(url: string, name = "", insecure = false): Sou
 }
 
 /**
- * Returns the address of a Git repository. Its HTTPS and SSH URLs count as the same address, but a URL with plain HTTP
- * or another port does not.
+ * Returns the address of a Git repository. The repository's HTTPS and SSH URLs count as one address. A URL with plain
+ * HTTP or a non-default port counts as a separate address.
  */
 export function toGitAddress(url: string): SourceAddress | undefined {
   const parsed = URL.parse(url.includes("://") ? url : `ssh://${url.replace(":", "/")}`);
@@ -63,8 +64,8 @@ export function toFileAddress(url: string): SourceAddress | undefined {
 }
 
 /**
- * Returns the address of a GitRepository or HelmRegistry. Returns undefined for an OCIRegistry: one that Convoy derives
- * from an Argo CD or Flux source has only a host as its URL, and a whole host is too much to trust.
+ * Returns the address of a GitRepository or HelmRegistry, and undefined for an OCIRegistry. When Convoy derives an
+ * OCIRegistry from an Argo CD or Flux source, its URL has only a host. Trusting the whole host would be too broad.
  */
 export function toSourceAddress({ kind, spec }: SourceObject): SourceAddress | undefined {
   if (kind === "GitRepository") return toGitAddress(spec.url);

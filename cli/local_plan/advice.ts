@@ -1,6 +1,6 @@
 /**
- * Adapts the fixes that the planner's messages suggest to `convoy plan --local`. They are written for users of a Convoy
- * server, whereas the user of a local plan can only edit the repository or pass flags.
+ * Adapts the advice in the planner's messages to `convoy plan --local`. The original advice assumes a Convoy server,
+ * but the user of a local plan can only edit the repository or pass flags.
  * @module
  */
 
@@ -25,16 +25,16 @@ const REWRITES: readonly [advice: RegExp, local: string][] = [
 ];
 
 /**
- * Matches the message that a local plan omits. It would repeat the local plan's own note, "its diff is empty, but it
- * was rendered with placeholders".
+ * Matches the planner's warning that a change has no effect when it is rendered with placeholder values. A local plan
+ * omits the warning, because it prints its own: "its diff is empty, but it was rendered with placeholders".
  */
 const IRRELEVANT = /^the change has no effect with placeholders/;
 
 const DECRYPTION = /(?<=encrypted by SOPS): reference a Secret .* decrypts it/;
 
 /**
- * Returns the message without the suggested fixes that need a Convoy server. Where a local plan has an equivalent, such
- * as `--with` instead of running `convoy bootstrap` again, the message suggests that one.
+ * Replaces or removes the advice in a message if that advice needs a Convoy server. For example, the result suggests
+ * `--with` instead of running `convoy bootstrap` again.
  * @param kind the kind of the object that defines the application in Git, such as `Kustomization`
  */
 export function toLocalAdvice(message: string, kind: string | undefined): string {
@@ -47,8 +47,9 @@ export function isRelevant({ message = "" }: { message?: string | undefined }): 
 }
 
 /**
- * Whether a note on how Convoy differs from Argo CD or Flux is about Convoy's own objects, commands or rollout order.
- * Such a note says nothing about the diff.
+ * Whether `difference` is about Convoy's own objects, commands or rollout order. A local plan omits such a note,
+ * because it does not affect the diff.
+ * @param difference a note on how Convoy's behavior differs from Argo CD or Flux
  */
 export function concernsConvoy(difference: string): boolean {
   return /\b([Cc]onvoy|Releases?|ReleaseSets?|Cluster|Grant|hub)\b|^spec\.dependsOn\[/.test(difference);

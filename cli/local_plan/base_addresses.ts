@@ -17,8 +17,8 @@ const CHART = /(^|\/)(Chart|requirements)\.yaml$/;
 const KUSTOMIZATION = /(^|\/)(kustomization\.ya?ml|Kustomization)$/;
 
 /**
- * Lists the source addresses in the base commit's charts, and in its other manifests that mention `hostname`. Only
- * fields that name a source count. A URL in a comment or in values does not.
+ * Lists the source addresses in the base commit. It reads every chart's dependencies, and the other manifests that
+ * mention `hostname`. It reads only source fields, such as `repoURL`, and ignores URLs in comments or Helm values.
  * @param resolveAlias returns the URL for a chart dependency's repository
  */
 export async function listBaseAddresses(

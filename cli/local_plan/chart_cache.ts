@@ -28,8 +28,9 @@ export class ChartCache {
 
   /**
    * Returns the part of the cache that belongs to one chart or OCI repository.
-   * @param owner identifies the URL, the name and the `Trust` of the download. It is part of each key, so another
-   * server cannot get a private chart from the cache by reporting that chart's digest
+   * @param owner identifies the download by its URL, its name and its trust level. Each cache key includes it.
+   * Otherwise, another server could report the digest of a private chart, and the plan would load that chart from the
+   * cache
    */
   open(owner: string): ArchiveCache {
     return {

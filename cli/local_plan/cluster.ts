@@ -16,8 +16,9 @@ import { type ConvertedRoot, NAMESPACE } from "./conversions.ts";
 import type { Applier } from "./entry_points/entry_point.ts";
 
 /**
- * Creates the object that a render asks for capabilities, ConfigMaps and Secrets instead of asking a cluster.
- * @param given the objects in the files passed to `--with`. One is used if Git lacks it, or has it encrypted by SOPS
+ * Creates a stand-in for the cluster. Renders get their Helm capabilities, ConfigMaps and Secrets from it.
+ * @param given the objects in the files passed to `--with`. Such an object is used if it is missing from Git, or if the
+ * copy in Git is encrypted with SOPS
  */
 export function createStandIn(
   roots: readonly ConvertedRoot[],

@@ -22,16 +22,16 @@ export const REPOSITORY = "repository";
 export interface ConvertedRoot extends Record<PlanSide, ConvertedRepository> {
   name: string;
   /**
-   * The input from which the working tree was converted to Releases. If the working tree no longer has this Argo CD or
-   * Flux installation, it is the input for the base commit.
+   * The settings for converting the working tree to Releases. If the change removes this Argo CD or Flux installation,
+   * these are the base commit's settings.
    */
   settings: ConvertSettings;
 }
 
 /**
  * Converts the objects of one Argo CD or Flux installation to Releases, first at the base commit and then in the
- * working tree. If either lacks the installation, its result has no applications. The second conversion receives the
- * result of the first, just as a Convoy server passes each conversion the result for the previous commit.
+ * working tree. If the base commit or the working tree lacks the installation, that side has no applications. The
+ * second conversion treats the base commit as the previously deployed commit, as a Convoy server would after the merge.
  */
 export async function convertRoot(
   root: LocalRoot,

@@ -78,8 +78,8 @@ export interface RegistryLocation {
 
 interface Download {
   /**
-   * Identifies the download. Downloads with equal keys and trust run only once, so the base commit and the working tree
-   * resolve a version range or a branch to the same files.
+   * Identifies the download. A plan runs each download once per key and trust level. The base commit and the working
+   * tree therefore get identical files for one version range or branch.
    */
   key: unknown[];
   title: string;
@@ -156,8 +156,8 @@ export class Downloads implements Disposable {
         `${describeDependency(dependency)}: Helm has no such repository; ${hint}`,
       );
     }
-    // The URL of a remote Kustomize resource can mean a file or a Git repository, and is tried in that order. Decide
-    // separately for each meaning whether it is trusted, because the base commit may name only one of them.
+    // The URL of a remote Kustomize resource can mean a file or a Git repository. The download tries the file first.
+    // Check the trust of the two addresses separately, because the base commit may name only one of them.
     const git = type === "File"
       ? undefined
       : toGitAddress(type === "Git" ? repository : parseGitUrl(repository)?.url ?? "");
@@ -250,8 +250,8 @@ export class Downloads implements Disposable {
 }
 
 /**
- * Starts the message of a SourceFailure with what was being downloaded, and replaces the fix that it suggests. The
- * original fix is to edit a source object or its Secret on a Convoy server, which a local plan does not have.
+ * Rewrites the message of a SourceFailure for a local plan. It adds the download's title as a prefix, and replaces the
+ * advice. The original advice is to edit a source object or its Secret, and those exist only on a Convoy server.
  */
 function explain(error: unknown, { title, type, address, trust }: Download): unknown {
   if (!(error instanceof SourceFailure)) return error;

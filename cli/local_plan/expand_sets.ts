@@ -48,7 +48,7 @@ export async function expandSets(
         !equalJson(find("base", kind, metadata.name), find("merged", kind, metadata.name))
       );
     // A ReleaseSet that creates one Release for each open pull request deploys the commits of those pull requests. It
-    // does not read the branch that the change is merged into, even if it uses the same repository.
+    // never reads the change's target branch, so edits to the clone's files do not affect its Releases.
     const readsClone = listSourceNames(set).includes(REPOSITORY) && !toSet(set).spec.items?.pullRequests;
     if (!isEdited && !readsClone) continue;
     const [base, merged] = await Promise.all(
@@ -71,9 +71,11 @@ export async function expandSets(
 }
 
 /**
- * Returns the report's entry for an ApplicationSet whose Releases are unknown before or after the change. As on a
- * server, a failure that the base has too fails the check only if the change edits the ApplicationSet. An exclusion
- * does not apply to a failure that the change causes.
+ * Returns the report's entry for an ApplicationSet whose Releases are unknown before or after the change. Returns
+ * undefined if they are known in both versions. A Convoy server follows these rules too:
+ * - If the ApplicationSet fails with one error both before and after the change, the plan passes. It fails only if the
+ *   change edits the ApplicationSet and `--exclude` does not name it.
+ * - If the change causes the failure, the plan fails even if `--exclude` names the ApplicationSet.
  */
 function weighFailures(
   base: OutputObject[] | Gap,

@@ -1,6 +1,6 @@
 /**
- * Simulates the API of a Convoy server for the planner. It holds in memory the Releases, sources and Clusters that a
- * server would have if it had converted the Argo CD or Flux objects of the base commit to Releases.
+ * Simulates the API of a Convoy server for the planner. It keeps Releases, sources and Clusters in memory. They are the
+ * result of converting the base commit's Argo CD or Flux objects.
  * @module
  */
 import type * as z from "zod";
@@ -42,8 +42,8 @@ const SCHEMAS: Record<string, z.ZodType> = {
 export interface LocalHub {
   informers: InformerFactory;
   /**
-   * Simulates the dry runs of Convoy's own objects, such as Releases. Each returns the object as a server would store
-   * it.
+   * Simulates the dry runs of Convoy's own objects, such as Releases. A dry run returns the object as a server would
+   * store it.
    */
   targets: Targets;
 }

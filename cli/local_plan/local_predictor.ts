@@ -41,9 +41,9 @@ export class LocalPredictor extends Predictor {
   }
 
   /**
-   * Whether the change affects the inputs of a Release's render. For a folder without a kustomization, `Predictor`
-   * treats every file in the folder as an input, even one that only child applications read. So this override returns
-   * false if Kustomize would get the same files and settings before and after the change.
+   * Whether the change affects the inputs of a Release's render. The inherited method counts every file in a folder
+   * without a kustomization as an input, even a file that only child applications read. This override also compares the
+   * files and settings that Kustomize would get, and returns false if the change leaves them unchanged.
    */
   override async hasChangedInputs(...[before, after]: Parameters<Predictor["hasChangedInputs"]>) {
     const isChanged = await super.hasChangedInputs(before, after);
@@ -82,9 +82,9 @@ export class LocalPredictor extends Predictor {
       ...gap,
       message: advise(gap.message),
     }));
-    // Warn if the diff is empty but the render used substitutes for cluster data, which may hide a difference. Skip the
-    // warning for a parent, such as an app of apps. A parent is rendered whenever its children's files are edited, and
-    // the children's own diffs show the effect.
+    // Warn if the diff is empty but the render used substitutes for cluster data, such as placeholders. They may hide a
+    // difference. Skip the warning for a parent, such as an app of apps. Convoy renders a parent whenever its
+    // children's files change, so its diff is often empty. The children's diffs show the effect.
     const isEmpty = before && after && !prediction.diff && !this.options.isParent(change.after!.release);
     const used = isEmpty ? this.#listSubstitutes(substitutes) : [];
     if (used.length > 0) {

@@ -11,9 +11,9 @@ import type { ConvertedRoot } from "./conversions.ts";
 const DOCUMENTATION = /\.md$|^\.(github|gitlab)|^LICENSE/;
 
 /**
- * Returns a note that names the ApplicationSets whose cluster generators find no cluster Secret in Git. The note is
- * returned unless only documentation and CI files have changed. Without the clusters, it is unknown which files such an
- * ApplicationSet reads, so any other edit could affect it.
+ * Returns a note that names the ApplicationSets whose cluster generators find no cluster Secret in Git. Without the
+ * clusters, Convoy cannot tell which files such an ApplicationSet reads, so almost any edit could affect it. If the
+ * change edits only documentation and CI files, there is no note.
  * @param given the objects in the files passed to `--with`. If one is a cluster Secret, there is no note
  */
 export function listMissingClusters(
@@ -24,7 +24,8 @@ export function listMissingClusters(
   if (given.some(isCluster) || changed.every((path) => DOCUMENTATION.test(path))) return [];
   const names = roots.flatMap(({ base, merged }) => [base, merged]).flatMap(({ following }) => {
     const inputs = [...following.report.all.values()].map(({ from }) => from);
-    // Git may have the Secrets of only some clusters, so check for each ApplicationSet whether it generated anything.
+    // Git may have the Secrets of only some clusters. So even if Git has cluster Secrets, report each ApplicationSet
+    // that generated no Application.
     const served = new Set(
       inputs.some(isCluster) ? inputs.flatMap(({ parent }) => parent ? getObjectKey(parent.object) : []) : [],
     );

@@ -11,9 +11,11 @@ import type { Snapshots } from "./snapshots.ts";
 import { findUnaffectedFiles } from "./unaffected/find_unaffected.ts";
 
 /**
- * Empties the files of the Flux objects that the change cannot affect, in the in-memory copies of both the base commit
- * and the working tree. It changes nothing if the change edits an entry point, or if Argo CD is used. For Argo CD,
- * finding the applications is already cheap, because only the sources that mention Applications are rendered.
+ * Hides the Flux objects that the change cannot affect. It replaces their files with empty ones in the in-memory copies
+ * of the base commit and the working tree.
+ *
+ * It does nothing if the change edits an entry point, or if the repository uses Argo CD. Finding Argo CD's applications
+ * is already cheap, because Convoy renders only the sources that mention Applications.
  */
 export async function omitUnaffected(snapshots: Snapshots, roots: readonly LocalRoot[]): Promise<Snapshots> {
   if (!roots.every(({ base, merged }) => base?.tool === "Flux" && equalJson(base, merged))) return snapshots;

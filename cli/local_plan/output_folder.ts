@@ -29,7 +29,7 @@ export async function writeManifests(
   for (const [release, rendered] of renders.toSorted(([a], [b]) => a.metadata.name < b.metadata.name ? -1 : 1)) {
     const documents = rendered.listMasked().map((object) => `---\n${toYaml(object).trimEnd()}\n`).join("");
     const path = toPath(release, appliers);
-    // An Application with several sources has several Releases.
+    // An Application with several sources has several Releases. They share one file, so append to it.
     if (documents) files.set(path, (files.get(path) ?? "") + documents);
   }
   const index = await readOutput(dir, INDEX) ?? "";

@@ -15,9 +15,10 @@ export function listParents(sides: readonly ConvertedRepository[]): Set<string> 
 }
 
 /**
- * Hides the `appliers` from a report. They are Applications that Convoy has generated to render a path that users apply
- * by hand, so the report shows that path as the name. The action is always `Update`: such an Application may get a
- * Release only before or only after the change, but that does not mean that the path is installed or removed.
+ * Replaces the names of the `appliers` in a report with their paths. An applier is an Application that Convoy generates
+ * to render a path that users apply by hand.
+ * The report always shows an applier's action as `Update`. Adding or removing such a path in Git installs or uninstalls
+ * nothing, because only a user applies it.
  */
 export function describeParents(
   report: PlanReport,

@@ -72,8 +72,8 @@ const NO_DRY_RUN: NotChecked = {
 };
 
 /**
- * Returns the report of `convoy plan --local`.
- * @throws Error for a clone or a file that cannot be used, or the abort reason
+ * Returns the report of `convoy plan --local`. If `io.signal` aborts, it throws the signal's reason.
+ * @throws Error if the clone or a given file cannot be used
  */
 export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Promise<ServedPlanReport> {
   const { clock, signal, onProgress } = io;
@@ -103,8 +103,8 @@ export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Pro
   if (options.outputDir) await writeManifests(options.outputDir, [...renders.values()], found.appliers);
   for (const message of found.failures) report.notChecked.push({ cause: "Failure", message });
   report.notChecked.push(...listMissingClusters(roots, snapshots.changed, objects));
-  // Name the changed files that no application reads, but only if no application has failed. It is unknown which files
-  // a failed application reads.
+  // Name the changed files that no application reads. Skip this if an application has failed: Convoy does not know
+  // which files it reads, and could wrongly name them.
   if (readPlanResult(report) === "Changed" || readPlanResult(report) === "Unchanged") {
     report.notChecked.push(...await orAbort(listUnreadFiles(clone, expanded, found.appliers), signal));
   }
@@ -150,8 +150,8 @@ async function runEngine(
   onPredicted: (release: Release, rendered: RenderedChange) => void,
 ): Promise<{ report: PlanReport; expanded: ConvertedRoot[] }> {
   const { artifacts } = snapshots;
-  // Set `pullRequest` below, so that this Plan is treated like that of a pull request. Other Plans are limited to what
-  // the user who created them may access, and a local plan has no such user.
+  // Set `pullRequest` so that the planner treats this as a pull request Plan. The planner limits any other Plan to the
+  // permissions of its creator, and a local plan has no creator.
   const plan = {
     apiVersion: API_VERSION,
     kind: "Plan",
@@ -162,7 +162,7 @@ async function runEngine(
   const change = await createLocalSources(snapshots, { sources, allowedHosts, clock, onProgress }).open(plan, signal);
   if ("notFetched" in change) throw new Error(change.notFetched);
   using cleanup = new DisposableStack();
-  // `computePlan` also closes `change`, but if it is aborted, it returns before it has done so.
+  // Close `change` here too, because an aborted `computePlan` returns before it has closed `change`.
   cleanup.defer(() => change.close());
   const expanded = await Promise.all(converted.map((root) => expandSets(root, change, artifacts, exclude ?? [])));
   const roots = expanded.map(({ root }) => root);

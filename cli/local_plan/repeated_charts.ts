@@ -6,11 +6,11 @@ import { sha256 } from "../../shared/render/artifact/mod.ts";
 import { encodeJob, type Engines } from "../../shared/render/pipeline/mod.ts";
 
 /**
- * Wraps the engines so that more Helm jobs are identical, because the engines run identical jobs only once. It evens
- * out two options that cannot change the manifests:
- * - `listSnippets` only requests an extra field in the output, so it is always set.
- * - `placeholders` replaces generated values, such as random passwords, with fixed ones. It is dropped if an earlier
- *   render with the same files and settings generated no values.
+ * Wraps the render engines so that they run fewer Helm jobs. The engines run identical jobs only once, so the wrapper
+ * normalizes two options where that cannot change the manifests:
+ * - `listSnippets` only requests an extra field in the output. The wrapper always sets it.
+ * - `placeholders` replaces generated values, such as random passwords, with fixed ones. The wrapper drops it if an
+ *   earlier render of the job's files and settings generated no values.
  */
 export function withoutRepeatedCharts(engines: Engines): Engines {
   const deterministic = new Set<string>();

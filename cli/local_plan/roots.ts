@@ -45,8 +45,8 @@ export interface FoundRoots {
   roots: LocalRoot[];
   appliers: Applier[];
   /**
-   * A message for each entry point file that the change turns into invalid YAML which no longer mentions an
-   * Application. Argo CD would silently skip such a file, so no later step of the plan reports it.
+   * A message for each entry point file that the change has broken: the file is now invalid YAML, and no longer
+   * mentions an Application. Argo CD would silently skip such a file, so no later step of the plan reports it.
    */
   failures: string[];
   /** Notes for the report, about a target branch that was assumed or a cluster that tracks another branch. */
@@ -64,9 +64,9 @@ export interface RootRequest {
 }
 
 /**
- * Finds the Argo CD and Flux installations in the repository, and builds the settings for converting each to Releases
- * at the base commit and in the working tree. It leaves out an installation that `entries` does not select, or whose
- * Flux tracks a branch other than the one that the change is merged into.
+ * Finds the Argo CD and Flux installations in the repository. For each, it builds the settings for converting the base
+ * commit and the working tree to Releases. It skips an installation if `entries` does not select it. It also skips a
+ * Flux installation that does not track the change's target branch.
  * @throws UsageError if there is no entry point, or `entries` has an unknown one
  */
 export async function findRoots(
@@ -100,8 +100,8 @@ export async function findRoots(
   const roots = followed.map(({ tool, name, entryPoints, settings }): LocalRoot => {
     const sides = SIDES.flatMap((side) => {
       const first = entryPoints.flatMap(({ objects }) => objects[side] ?? []);
-      // Keep one object for each kind, namespace and name. An entry point's object wins over those in `settings`, and
-      // among those the last one wins.
+      // Keep one object for each kind, namespace and name. An entry point's object wins over a duplicate in `settings`.
+      // Within `settings`, the last duplicate wins.
       const unique = Map.groupBy([...first, ...settings[side]?.toReversed() ?? []], getObjectKey);
       const convert: ConvertSettings = {
         tool,

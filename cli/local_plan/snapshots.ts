@@ -1,4 +1,8 @@
-/** The two sides of a local plan: a commit of a clone, and its working tree. Nothing is fetched or written. @module */
+/**
+ * Reads the two versions that a local plan compares: the base commit and the working tree. It fetches and writes
+ * nothing.
+ * @module
+ */
 import { partitionPoint } from "../../shared/base/runtime/mod.ts";
 import { removeCredentials } from "../../shared/convert/credentials.ts";
 import {
@@ -26,7 +30,7 @@ export interface Snapshots extends AsyncDisposable, Omit<Comparison, "remote"> {
    */
   artifacts: ArtifactStore;
   base: ArtifactRef;
-  /** The base commit with all files. It is set only if `omitUnaffected` has removed applications from `base`. */
+  /** The base commit with all files. It is set only if `base` omits the files of unaffected applications. */
   completeBase?: ArtifactRef;
   /** The files that `git add --all` would store. */
   merged: ArtifactRef;
@@ -36,8 +40,8 @@ export interface Snapshots extends AsyncDisposable, Omit<Comparison, "remote"> {
    */
   changed: string[];
   /**
-   * The URLs of the Git remotes, without credentials. Those of the remote that `--base` names, or else `origin`, come
-   * first.
+   * The URLs of the Git remotes, without credentials. The main remote comes first. It is the remote that `--base`
+   * names, or else `origin`.
    */
   urls: string[];
 }
@@ -75,9 +79,10 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
     .catch((error) => missing.size > 0 ? rejectPartialClone("the folders of the base") : Promise.reject(error));
   const changes = await readWorkingChanges(clone, files.objects, baseCommit);
   const written = [...changes.values().filter((entry) => !!entry)];
-  // Refuse a partial clone that lacks the content of a manifest or of a changed file. Without a manifest, the plan
-  // could overlook applications. Without the old version of a changed file, an application would fail to render only at
-  // the base commit, so the change would seem to repair it.
+  // Refuse a partial clone that lacks the content of a manifest or of a changed file:
+  // - Without a manifest, the plan could overlook applications.
+  // - Without a changed file's old version, the base commit would fail to render. The change would then look like a
+  //   fix.
   const lacked = missing.size > 0 &&
     [...before, ...written].find(({ id, path, read }) =>
       missing.has(id) && !read && (changes.has(path) || MANIFEST.test(path))
@@ -85,8 +90,8 @@ export async function openSnapshots({ folder, base: named, signal }: SnapshotOpt
   if (lacked) rejectPartialClone(`the content of "${lacked.path}"`);
 
   const artifacts = new MemoryArtifactStore((id) => files.read(id), 'run "git submodule update --init --recursive"');
-  // Build the entries of unchanged files only once, and share them between the base commit and the working tree. Build
-  // submodules separately for the two, because each gets its own list of the submodules that are not checked out.
+  // Build the entries of unchanged files once, and use them for both the base commit and the working tree. Submodules
+  // are built twice, because each version needs its own list of the submodules that are not checked out.
   const { common = [], own = [] } = Object.groupBy(
     before,
     ({ mode, path }) => mode === SUBMODULE || changes.has(path) ? "own" : "common",

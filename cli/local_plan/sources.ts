@@ -64,8 +64,8 @@ interface LocalContext {
   /** The GitRepository whose change is being planned, as named in the Plan's `spec.source`. */
   planned: GitRepository | undefined;
   /**
-   * The keys of the GitRepositories in which a kustomization has a remote base (a Git URL) that points to the branch
-   * into which the change will be merged.
+   * The keys of the GitRepositories that contain a kustomization whose remote base (a Git URL) is the change's target
+   * branch.
    */
   dependents: Set<string>;
 }
@@ -164,8 +164,9 @@ class LocalResolver extends SideResolver {
   }
 
   /**
-   * Describes a failed download without the source's name, which Convoy generated and the user would not recognize. A
-   * refused host counts as `Unavailable`, because `--allow-host` fixes it.
+   * Describes a failed download. The message omits the source's name, because Convoy generated that name and the user
+   * would not recognize it. A refused host gets the cause `Unavailable` instead of `Failure`: the user can pass
+   * `--allow-host`, and need not edit the change.
    */
   protected override toNotFetched(id: string, error: unknown): NotFetched {
     const { cause, notFetched } = super.toNotFetched(id, error);
@@ -200,9 +201,9 @@ function isCloneBranch({ snapshots: { urls, branches } }: LocalContext, url: str
 }
 
 /**
- * Whether a Release downloads the same files with and without the change. It does not if the change edits one of the
- * Release's source objects, or if its kustomization has a remote base (a Git URL) that points to the branch into which
- * the change will be merged.
+ * Whether a Release downloads the same files with and without the change. Returns false in two cases:
+ * - the change edits one of the Release's source objects
+ * - the Release's kustomization uses the change's target branch as a remote base (a Git URL)
  */
 async function keepsDownloads(
   ctx: LocalContext,

@@ -24,17 +24,17 @@ import type { Snapshots } from "./snapshots.ts";
 
 const MANIFEST = [/^apiVersion: *\S/m, /^kind: *\S/m, /^metadata:/m];
 /**
- * Matches the objects of Flux and Argo CD. This module skips their files, because `reportCoverage` already reports the
- * changed Flux and Argo CD objects that the plan does not check.
+ * Matches the objects of Flux and Argo CD. This module skips their files, because a separate note of the plan already
+ * names the changed Flux and Argo CD objects that are not checked.
  */
 const TOOL_OBJECT = [/^apiVersion:.*\bfluxcd\./m, matchKinds("Application|ApplicationSet|AppProject")];
 
 /**
- * Returns a note that names the changed files which no application reads. If rendering an application lists the
- * contents of a folder, every file in that folder counts as read.
+ * Returns a note that names the changed files which no application reads. If an application's render lists a folder,
+ * every file in that folder counts as read.
  *
- * Further notes name the objects that cannot be converted, because one of them may deploy those files. Removed files
- * are named only if there is such an object.
+ * An Argo CD or Flux object that cannot be converted to a Release might deploy the unread files, so each such object
+ * gets a further note. Removed files count as unread only if such an object exists.
  */
 export async function listUnreadFiles(
   snapshots: Snapshots,
@@ -55,8 +55,9 @@ export async function listUnreadFiles(
   const markRead = (paths: readonly string[]): void => {
     unread = unread.filter((file) => !paths.some((path) => contains(path, file)));
   };
-  // An applier with a file as its `path` stands for `kubectl apply -f FILE`, so mark only that file as read. Its
-  // Release is skipped below, because rendering it lists the file's whole folder.
+  // An applier is a generated Application that simulates a manual apply. If its `path` is a file, it stands for
+  // `kubectl apply -f FILE`, so mark only that file as read. The loop below skips the applier's Release, whose render
+  // would mark the whole folder.
   const single = appliers.filter(({ path }) =>
     files.file(path) && !files.file(posix.join(getFolder(path), "Chart.yaml"))
   );
@@ -84,7 +85,7 @@ function listBrokenObjects(roots: readonly ConvertedRoot[], appliers: readonly A
   const messages = releases.map(readOrigin).flatMap((origin) => {
     if (!origin.error) return [];
     const applier = appliers.find(({ name }) => name === origin.name);
-    // The text starts with the object's kind and name.
+    // `text` starts with the object's kind and name, so the message does not repeat them.
     const text = toLocalAdvice(origin.error, origin.kind);
     const cause = applier ? `${applier.path}: ${renameIn(text, applier)}` : text;
     return [`An application that may deploy those files is already broken: ${cause}`];

@@ -44,7 +44,7 @@ export class UserCredentials {
   /**
    * Returns the credentials of the entry in Helm's repositories.yaml that has this URL, or else of another entry on the
    * same server.
-   * @throws SourceFailure
+   * @throws SourceFailure if a certificate or key file of the entry cannot be read
    */
   forRepository(url: URL): Credentials {
     const toPath = ({ pathname }: URL): string => pathname.replace(/\/$/, "");

@@ -51,8 +51,8 @@ export async function findRepository(
 }
 
 /**
- * Whether two GitRepositories certainly follow the same ref. If one follows the default branch and has never been
- * fetched, the name of that branch is unknown, so it does not match a GitRepository that names its branch.
+ * Whether two GitRepositories are known to follow the same ref. For example, one names `main` and the other follows the
+ * default branch. They match only after a fetch has shown that the default branch is `main`.
  */
 function isKnownToFollowSameRef(a: GitRepository, b: GitRepository): boolean {
   const isKnown = (one: GitRepository): boolean => (getNamedRef(one) ?? one.status?.observedRef) !== undefined;

@@ -1,8 +1,8 @@
 /**
- * Selects the untracked files that `convoy plan` sends to the server, which are those that a render may read. For an
- * existing Release, the renderer says which files it reads. Only the server knows which Releases the change will
- * create. So the selection also includes every directory and values file that is named in a manifest of a Convoy, Argo
- * CD or Flux application.
+ * Selects the untracked files that `convoy plan` sends to the server. It sends a file only if a render may read it. For
+ * an existing Release, the renderer says which files it reads. The change may also create Releases, but only the server
+ * knows which. To cover them, the selection includes every directory and values file that a Convoy, Argo CD or Flux
+ * manifest names.
  * @module
  */
 import { posix } from "node:path";
@@ -30,7 +30,7 @@ export async function selectReadableFiles(
   const tracked = await checkout.list(["ls-files", "-z"]);
   const tree = new WorkingTree(checkout.root, [...tracked, ...untracked].sort());
   const local = new Set([...untracked, ...changed]);
-  // Untracked symlinks are always included, because a link has no content of its own to disclose.
+  // Include every untracked symlink. Sending a link discloses only the path of its target, not the target's content.
   const readable = new Set(untracked.filter((path) => tree.isLink(path)));
   const folders = new Set(untracked.flatMap(listAncestors));
   const queue = new Map(readers.map((reader) => [canonicalJson([reader.path ?? null, reader.render]), reader]));
@@ -75,8 +75,8 @@ export async function selectReadableFiles(
 }
 
 /**
- * Returns a function that tests whether a path ends with `name`, which may be relative to any directory. A `*` or a
- * template expression in the name matches any text.
+ * Returns a function that tests whether a path ends with `name`. For example, `apps/web` matches `prod/apps/web`. A `*`
+ * matches any text. So does `\0`, which the caller puts in place of each template expression.
  */
 function compileName(name: string): (path: string) => boolean {
   const parts = name.split(/[*\0]+/);

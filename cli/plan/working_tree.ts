@@ -26,7 +26,7 @@ const SOURCE_FILE = /\.(ya?ml|json|jsonnet|libsonnet|tgz|lock|helmignore)$|(^|\/
 
 export class WorkingTree {
   readonly files: SourceFiles;
-  /** The real path of each symbolic link, and of each file behind one. */
+  /** Maps each path that is a symlink, or that leads through one, to the file's real path. */
   readonly #targets = new Map<string, string>();
   readonly #store: InputStore & { index(): Promise<SourceFiles> };
   #read = new Set<string>();

@@ -66,8 +66,9 @@ export async function checkSetHealth(
     });
   const worst = problems.find(({ hasFailed }) => hasFailed) ?? problems[0];
   if (!worst) {
-    // Wait until the new Pods of each Release have stayed up, because after a rollback the ReleaseSet marks a step as
-    // passed without waiting for that. Skip a step whose `soak` is shorter than the time for which Pods must stay up.
+    // Wait until each Release's new Pods have stayed up long enough. A passed step does not prove that, because after a
+    // rollback the ReleaseSet passes the step earlier. Skip this wait if the step's `soak` is shorter than the time
+    // that Pods must stay up.
     const settling = members?.find((release) => {
       const step = findReleaseStep(set, release);
       return release.status?.history?.at(-1)?.isSettling && isAnswerable(set, release) &&

@@ -105,8 +105,9 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     deployed = await waitForMembers(client, result.set, relevant.filter(isReachedBySet), options, expected);
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
-    // The ReleaseSet does not wait for Releases that are, for example, paused or unreachable. If the server has not
-    // reported which clusters lack the commit, check each such Release for the expected version.
+    // The ReleaseSet skips some Releases, such as paused or unreachable ones. `options.clusters` normally waits for
+    // them, using the server's report of which clusters lack the commit. Without that report, wait here until the
+    // skipped Releases have the expected version.
     const skipped = relevant.filter((one) => deploysCommits(one) && !isReachedBySet(one));
     if (expected && options.clusters?.hasReport === false && skipped.length > 0) {
       await waitForMembers(client, result.set, skipped, options, expected);

@@ -54,8 +54,9 @@ export interface Deployer {
 export interface SwitchContext {
   clock: Clock;
   /**
-   * Manages the switch record, which is the annotation that marks the Deployer as stopped and says how to undo that. It
-   * formats the record, and tells whether this run of `convoy switch` wrote the record that is on the cluster.
+   * Formats and renews the switch record, an annotation on the Deployer (the Argo CD or Flux object). The record marks
+   * the Deployer as stopped, and says how to resume it. The lease also tells whether this run of `convoy switch` wrote
+   * the annotation that is now on the cluster.
    */
   lease: RecordLease;
   /** The Releases that replace the Deployer, each with the objects that it observes or manages. */
@@ -99,9 +100,9 @@ export interface Step {
    * @param warn prints a warning, once for each text
    */
   advance(signal: AbortSignal, warn: (text: string) => void): Promise<StepProgress>;
-  /** Sends the write that makes a Release start deploying, or go back to only observing. It runs before `advance`. */
+  /** Sends the write that switches a Release between observe-only mode and deploying. It runs before `advance`. */
   request?: Step["advance"];
-  /** Whether this or an earlier run may have sent `request`. Once it is set, a failure no longer undoes any step. */
+  /** Whether this or an earlier run may have sent `request`. Once this flag is true, a failure undoes no step. */
   isRequested?: boolean;
   /** Reverts what `advance` has written in this run, including a write whose response never arrived. */
   undo?: Step["advance"] | undefined;

@@ -20,7 +20,9 @@ export interface Commands {
 }
 
 interface Finding {
-  /** A sentence in which `*` stands for the applications. */
+  /**
+   * A sentence with the placeholder `*`, such as `Flux deploys *.` The applications' titles replace the placeholder.
+   */
   text: string;
   title: string;
   release: string | undefined;
@@ -77,8 +79,8 @@ async function examine(unit: Unit, action: Action, isRequested: boolean, { api }
     const own = unit.deployers.flatMap(({ members }, i) => members.includes(member) ? states?.[i] ?? "Unreadable" : []);
     const answers = own.map((state) => readDeployer(current ?? release, { state }));
     const deployer = answers.find(({ type }) => type === "Neither") ?? answers[0]!;
-    // If the Release could not be read again, use its spec from when the switch was planned. That spec is unreliable if
-    // this run may have changed it since, so the deploying tool is then unknown.
+    // If the Release could not be read again, fall back to the copy that was read before the switch. If this run may
+    // have changed the Release since then, that copy is unreliable and the deploying tool is unknown.
     const isKnown = current !== undefined || !isRequested;
     const mayFollow = isRequested && action !== "Back";
     return {

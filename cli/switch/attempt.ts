@@ -36,14 +36,15 @@ export class Attempt {
 
   constructor(readonly groups: Group[], private readonly options: RunOptions, private readonly showsProgress = false) {}
 
-  /** Whether a write may have been sent that makes a Release start deploying, or go back to only observing. */
+  /** Whether some step may have sent the write that switches a Release between observe-only mode and deploying. */
   get isRequested(): boolean {
     return this.groups.some(({ steps }) => steps.some(({ isRequested }) => isRequested));
   }
 
   /**
-   * Records which cluster runs Argo CD or Flux. For each object that an earlier run of `convoy switch` has stopped, it
-   * also takes over the switch record (the annotation `SWITCH_RECORD`), so that the switch shows as in progress again.
+   * Records which cluster runs Argo CD or Flux. If an earlier run of `convoy switch` has stopped an object, this run
+   * also writes a new expiry time into the object's annotation `SWITCH_RECORD`. Until that time, Convoy treats the
+   * switch as in progress.
    */
   async begin(): Promise<void> {
     const { api, interruption, timeoutMs } = this.options;
@@ -88,8 +89,8 @@ export class Attempt {
   }
 
   /**
-   * Undoes the edits of the started steps, and prints a warning for each step that it cannot undo. It does nothing if
-   * `isRequested` is true.
+   * Undoes the edits of the started steps, and prints a warning for each step that it cannot undo. It does nothing once
+   * a step may have switched a Release between observe-only mode and deploying.
    */
   async undo(): Promise<void> {
     if (this.isRequested) return;
@@ -106,8 +107,8 @@ export class Attempt {
   }
 
   /**
-   * Marks this run as ended, by removing the expiry time `until` from each object's switch annotation. If the removal
-   * fails, that time passes within a minute, with the same effect.
+   * Marks this run as ended, by removing the expiry time `until` from each object's annotation `SWITCH_RECORD`. A
+   * failed removal is ignored, because the annotation expires within a minute anyway.
    */
   async end(): Promise<void> {
     this.stopRenewing();
@@ -158,8 +159,8 @@ export class Attempt {
         onProgress: io.confirm && this.showsProgress ? report : undefined,
       });
     /**
-     * Advances the step once. `done` is 0 if the step has finished, or else the time in ms by which to extend the wait
-     * for the other tool.
+     * Advances the step once. `done: 0` means that the step has finished. A positive `done` means that the step is
+     * still waiting for Argo CD or Flux, and needs that many extra milliseconds.
      */
     const check = async (signal: AbortSignal, mayExtend: boolean): Promise<Progress<number>> => {
       const progress = await advance(signal, warn).catch((error): StepProgress => {

@@ -7,10 +7,7 @@ import type { Clock } from "../../shared/base/runtime/mod.ts";
 
 /** If no application joins a batch for this long, the batch goes ahead without those that are still preparing. */
 const QUIET_MS = 10_000;
-/**
- * The longest time that an application waits for others. It is limited because no tool deploys the application
- * meanwhile.
- */
+/** The maximum time that an application waits for its batch. During that wait, no tool deploys the application. */
 const MAX_WAIT_MS = 60_000;
 
 export class Batch {

@@ -1,7 +1,7 @@
 /**
  * Shows that `convoy switch` is still working on an Argo CD or Flux object. The object's switch record (the annotation
- * `SWITCH_RECORD`) has an expiry time, `until`, which this module keeps extending. Until that time, Convoy does not
- * report that neither tool deploys the application.
+ * `SWITCH_RECORD`) has an expiry time, `until`, which this module keeps extending. For a part of every switch, no tool
+ * deploys the application. Convoy reports that as a problem only if the record has expired.
  * @module
  */
 import { type Release, SWITCH_RECORD } from "../../shared/api/mod.ts";

@@ -92,8 +92,8 @@ export async function planObserveOnly(
   const step: Step = needsWrite
     ? { description, request: toAdvance(() => write(false)), advance }
     : { description: `Wait for ${title}`, advance };
-  // Count the request as sent if the ReleaseSet already has an override with this value of `observeOnly`. The Release
-  // may lack the value only because the ReleaseSet is waiting for an approval.
+  // Treat the change of `observeOnly` as requested if the ReleaseSet already has an override with the new value. The
+  // ReleaseSet may still be waiting for an approval before it updates the Release.
   step.isRequested = !needsWrite || (set !== undefined && findOverride(set, release) === observeOnly);
   return { notes, steps: [step] };
 }

@@ -1,6 +1,6 @@
 /**
- * Checks, before a switch, that Convoy has permission to patch a Release's objects. Only objects whose drift check ran
- * without a dry run need this check.
+ * Checks before a switch that Convoy has permission to patch a Release's objects. It tests only the objects whose drift
+ * was estimated without a dry run. For the others, the dry run has proved the permission.
  * @module
  */
 import { mapLimit } from "../../shared/base/runtime/mod.ts";

@@ -52,7 +52,10 @@ export const EMPTY_PLAN: UnitPlan = { blockers: [], gitChanges: [], notes: [], s
 /** Plans units for one reading of the hub and the clusters. */
 export class Planner {
   readonly #writers = new Map<string, RootWriter>();
-  /** Convoy's part takes a comparison with the cluster, and does not depend on what else is selected. */
+  /**
+   * Caches the plan for each Release's takeover. Making that plan needs a comparison with the cluster, and the result
+   * does not depend on which other applications are selected.
+   */
   readonly #takeovers = new Map<Member, Promise<Part>>();
 
   constructor(readonly api: ApiConnection, readonly sites: Sites, private readonly options: RootOptions) {}
@@ -165,8 +168,9 @@ export async function createSwitchPlan(planner: Planner, selected: Release[], ac
 }
 
 /**
- * Whether an earlier run of `convoy switch`, or the user, has already asked Convoy to deploy the Argo CD or Flux object
- * `title`. If `deploys` is false, it tests instead whether Convoy is asked to only observe that object.
+ * Whether Convoy has already been asked to deploy the Argo CD or Flux object `title`. The request can come from the
+ * user or from an earlier run of `convoy switch`. If `deploys` is false, this tests for the opposite request: to only
+ * observe the object.
  */
 function hasRequest({ root, members }: Unit, title: string, deploys: boolean): boolean {
   const settings = root?.spec.render.convert;
@@ -267,7 +271,10 @@ async function listUnrendered(api: ApiConnection, { members, deployers }: Unit):
   });
 }
 
-/** Returns the IDs of the objects from a chart's `crds/` that the Release updates. No inventory has them. */
+/**
+ * Returns the IDs of the objects from a chart's `crds/` that the Release updates. The Release's inventory omits these
+ * objects, so this reads them from the Render.
+ */
 async function listUpgradedCrds({ client }: ApiConnection, release: Release): Promise<string[]> {
   const renderRef = release.status?.next?.renderRef;
   if (!renderRef || !release.spec.render.helm?.upgradeCRDs) return [];

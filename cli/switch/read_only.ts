@@ -20,16 +20,14 @@ import { listChildren } from "../follow/outcome.ts";
 import { poll, rereadRelease } from "../wait/poll.ts";
 import type { SiteOptions } from "./sites.ts";
 
-/**
- * If no further application has been compared for this long, the wait ends and the command goes on without their
- * results.
- */
+/** The wait for comparisons ends if none finishes for this long. The command then goes on without the missing ones. */
 const STALLED_MS = 15_000;
 
 /**
- * Returns one blocker for each read-only Cluster that the switch writes to. For a Release that converts an Argo CD or
- * Flux repository, it checks the Cluster on which that tool runs, unless the user has passed a context or a kubeconfig
- * for the tool.
+ * Returns one blocker for each read-only Cluster that the switch writes to.
+ *
+ * For a Release that converts an Argo CD or Flux repository, this checks the Cluster that runs Argo CD or Flux. It
+ * skips that Cluster if the user has passed a context or a kubeconfig for the tool.
  */
 export async function listReadOnlyBlockers(
   hub: KubeClient,

@@ -14,8 +14,8 @@ export interface SwitchRecord<T> {
   /** The adapter's settings from before the switch, which `--back` restores. */
   restore: T;
   /**
-   * Set if Convoy converts the object as the top of its tree, such as the top Application of Argo CD. No parent applies
-   * such an object, even if its labels name one.
+   * Set if Convoy's conversion of the repository starts at this object, such as the root Application of an app of apps.
+   * No parent applies such an object, even if its labels name one.
    */
   isEntryPoint?: true | undefined;
   /** While this time is in the future, a command is working on the object. */

@@ -39,11 +39,11 @@ export interface RootPlan extends Plan {
   skipped: Skipped[];
   notes: string[];
   /**
-   * The applications that an earlier run has switched to Convoy, but that have a Release which has never rolled out
+   * The applications whose earlier switch to Convoy is incomplete: one of their Releases has never rolled out
    * successfully.
    */
   failed: string[];
-  /** Whether the rest can only be planned after these stages. */
+  /** Whether the command must make and run a second plan after the stages of this one. */
   isPartial: boolean;
 }
 
@@ -307,7 +307,10 @@ function recordFinish({ root, writer }: Context, except: string[] | undefined): 
   };
 }
 
-/** The stopped parents create nothing more, so this read finds every object that the tool still deploys. */
+/**
+ * Returns the step that checks that Argo CD or Flux deploys only the applications in `staying`. The parents are already
+ * stopped at that point, so they cannot create an application after the check.
+ */
 function checkTree({ planner, root }: Context, staying: FollowedUnit[]): Step {
   return {
     description: "Check that no application has appeared",

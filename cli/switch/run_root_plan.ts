@@ -9,14 +9,14 @@ import type { RootPlan, Stage, Task } from "./root_plan.ts";
 import { INTERRUPTION_WARNING } from "./run_plan.ts";
 
 /**
- * How many tasks run their steps at once. A task has steps before and after it edits the root Release to switch its
- * application, and each of these two phases has its own limit. Each running task polls up to four times a second.
+ * The maximum number of tasks that run steps at the same time. A task switches one application: it runs some steps,
+ * edits the root Release, and runs more steps. The limit applies separately before and after the edit. Each running
+ * task polls up to four times a second.
  */
 const CONCURRENCY = 25;
 /**
- * How many applications `--back` works on at once. Once the root Release has been edited to stop Convoy from deploying
- * an application, no tool deploys it until Argo CD or Flux is resumed. This limits the number of applications in that
- * state.
+ * The maximum number of applications that `--back` works on at once. The command first stops Convoy from deploying an
+ * application, and then resumes Argo CD or Flux. In between, no tool deploys the application.
  */
 const MAX_RETURNING = 100;
 
@@ -27,8 +27,8 @@ const MAX_RETURNING = 100;
 export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<void> {
   const { stages, action, groups, isPartial } = plan;
   if (stages.length > 0) options.io.printError(INTERRUPTION_WARNING);
-  // For `--finish` and its undo, all groups share one Attempt, so they succeed or are undone together. That is because
-  // a single edit of the root Release takes effect for all objects.
+  // For `--finish` and its undo, run all groups in one `Attempt`, so that a failure undoes all of them. They belong
+  // together because a single edit of the root Release affects every Argo CD or Flux object.
   const whole = action === "Finish" || isPartial ? new Attempt(groups, options) : undefined;
   try {
     await whole?.begin();
@@ -45,7 +45,8 @@ export async function runRootPlan(plan: RootPlan, options: RunOptions): Promise<
     throw error;
   }
   // A partial plan only undoes `--finish`. The command then runs a second plan, which returns the stopped applications
-  // to Argo CD or Flux. So do not mark the run as ended yet.
+  // to Argo CD or Flux. Keep the expiry times in their switch records, or Convoy would report an interrupted switch
+  // between the two plans.
   if (isPartial) whole?.stopRenewing();
   else await whole?.end();
 }

@@ -40,9 +40,9 @@ import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 /** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
 const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
 /**
- * Matches a warning about a global setting of Argo CD, as reported by the Release that converts the Argo CD repository.
- * It does not match settings for specific resource kinds, such as health checks, because each affected Release has its
- * own warning about those.
+ * Matches a warning about a global setting of Argo CD. Such warnings come from the Release that converts the Argo CD
+ * repository. Settings for specific resource kinds, such as health checks, do not match, because each affected Release
+ * has its own warning about them.
  */
 const GLOBAL_SETTING =
   /^ConfigMap \S+\/argocd-(cmd-params-)?cm\b(?!.*(health checks:|resource\.(customizations|(in|ex)clusions|compareoptions)))/;
@@ -50,14 +50,18 @@ const GLOBAL_SETTING =
 export interface TakeoverOptions extends RootOptions {
   /** Whether an earlier run has compared the Release, and begun to stop the other tool. */
   isResumed: boolean;
-  /** Whether the object of a following root is suspended, so that a paused Release loses no update by replacing it. */
+  /**
+   * Whether `root` is set and the Argo CD or Flux object is suspended. A suspended Release may then replace that
+   * object, because the object deploys no updates either.
+   */
   isSuspended: boolean;
   /** The root Release that has generated this Release from an Argo CD or Flux object, if any. */
   root?: Release | undefined;
 }
 
 /**
- * `checks` run after the other tool has stopped. `gitChanges` are due after those, and not before the switch.
+ * Plans the takeover of an application by one Release. In the result, `checks` run after Argo CD or Flux has stopped.
+ * The user commits `gitChanges` only after these checks have passed.
  * @param change turns `spec.observeOnly` off
  */
 export async function planTakeover(

@@ -9,8 +9,8 @@ import { SWITCH_MANAGER } from "./record.ts";
 import type { Unit } from "./units.ts";
 
 /**
- * Annotates each Release with the ID of the other tool's cluster, if the tool deploys from another cluster. A Forbidden
- * error is ignored, so that a user who may edit only the ReleaseSet can still switch.
+ * If Argo CD or Flux runs on another cluster than the application, annotates each Release with the ID of the tool's
+ * cluster. This ignores a Forbidden error, so that a user who may edit only the ReleaseSet can still switch.
  */
 export async function recordToolCluster(
   hub: KubeClient,

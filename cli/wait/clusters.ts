@@ -12,13 +12,13 @@ import {
 import type { WaitContext } from "../common/target_action.ts";
 import { askServer, NEEDS_USER, PAUSE_FACTOR } from "./commit.ts";
 
-/** The least time between two checks of the clusters while the rollout itself is still awaited. */
+/** The minimum time between two checks of the clusters, until the rollout has finished. */
 const INTERVAL_MS = 2_000;
 const MAX_NAMES = 5;
 
 /**
- * Extends the wait for a ReleaseSet, or for a Release that applies other Releases, until every cluster that should get
- * the revision has it. It can delay that wait or make it fail, but never makes it succeed sooner.
+ * Makes `convoy wait` continue until the revision has reached all of its clusters. It applies to a ReleaseSet, and to a
+ * Release that applies other Releases. It can delay the wait or make it fail, but never makes it succeed sooner.
  */
 export class ClusterWait {
   /**
@@ -58,13 +58,13 @@ export class ClusterWait {
       this.#validUntil = clock.monotonic() + (isConfirming ? 0 : pauseMs);
       this.#noteApproval();
     }
-    // Until the rollout has finished, failed clusters are left to `checkRollout`, which knows whether a failure can
-    // still clear by itself.
+    // Ignore failed clusters until the rollout has finished. `checkRollout` handles them meanwhile, because it knows
+    // whether a failure can still clear by itself.
     const gaps = isDone ? this.#gaps : this.#gaps.filter(({ state }) => state !== "Failed");
     const own = judgeGaps(gaps);
     this.#isOnlyCause = isDone && own !== undefined;
-    // If the last cluster has just got the revision, check again. The rollout was read before the clusters, so it may
-    // not show that cluster's health yet.
+    // If the last missing cluster has just received the revision, check again. `checkRollout` ran before the clusters
+    // were read, so its result may not include that cluster's health.
     if (!own) return isDone && hadGaps ? await this.check(signal, checkRollout) : rollout;
     if (isDone || (own.failsIfLasting && !rollout.failsIfLasting)) return own;
     return { ...rollout, pending: `${rollout.pending}; ${summarize(gaps)}` };

@@ -133,8 +133,9 @@ export function describeSkipped(revision: string, title: string, { replacedBy }:
 export class FamilyWait {
   #last: { progress: Progress<Success>; validUntil: number } | undefined;
   /**
-   * Maps each application to the start time of its rollout whose new Pods have not stayed up long enough yet. `#judge`
-   * sets it once, when such Pods are all that the wait still needs, and then ignores later rollouts.
+   * Maps each application to the start time of its awaited rollout. `#judge` sets this map once, when every unfinished
+   * application is settling: its new Pods are ready, but are still watched for an early crash. `#judge` then ignores
+   * rollouts that start later.
    */
   #settling: Map<string, string> | undefined;
   #wasOnlySettling = false;
@@ -163,9 +164,9 @@ export class FamilyWait {
   /**
    * Computes the progress of the wait from `all`, the states of the applications under the parent Release.
    *
-   * If no revision is awaited and two consecutive calls find that the wait needs only new Pods to stay up, rollouts
-   * that start later are ignored. Otherwise the wait might never end, because in a busy fleet some application always
-   * has new Pods.
+   * An application is settling while its new Pods are ready but Convoy still watches them for an early crash. In a busy
+   * fleet, some application is always settling, so a wait without a revision might never end. Such a wait ignores newer
+   * rollouts once two consecutive calls find every unfinished application settling.
    */
   #judge(all: readonly CommitRow[], { revision }: RevisionQuery): Progress<Success> {
     const awaited = this.#settling;

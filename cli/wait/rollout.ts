@@ -45,7 +45,7 @@ export async function waitForRollout(
     onEarlierResult?(carriedBy: string | undefined): void;
     /** If the Release applies other Releases or ReleaseSets, this also waits until their clusters have the revision. */
     clusters?: ClusterWait | undefined;
-    /** Does not wait for the suppliers of values. */
+    /** Does not wait for the Releases that supply this Release's values. */
     skipsValues?: boolean;
     /** Does not wait until the new Pods have stayed up. */
     skipsSettling?: boolean;
@@ -59,7 +59,9 @@ export async function waitForRollout(
   const checkMerge = createMergeCheck(client, options);
   let attempted: string | undefined;
   let rolledOutAt: number | undefined;
-  /** The Release and its warnings after a successful rollout whose new Pods have yet to stay up. */
+  /**
+   * The Release and its warnings. It is set when the rollout has succeeded but its new Pods could still crash early.
+   */
   let settling: { release: Release; warnings: string[] } | undefined;
   const { clock } = options;
   // A request, such as a sync or a pin, is answered by the conditions.
@@ -153,11 +155,12 @@ export async function waitForRollout(
 }
 
 /**
- * Returns the result of the awaited rollout, which is the last one in `before`, if `current` shows that a later rollout
- * has replaced it. The wait then does not move on to the later rollout, so frequent commits cannot prolong it.
+ * Returns the result of the awaited rollout if a later rollout has replaced it. The awaited rollout is the last one in
+ * the history of `before`. The wait does not move on to the later rollout, so frequent commits cannot prolong it.
  *
- * Returns undefined if no later rollout has started, or if the awaited one succeeded and a later one is a rollback. The
- * caller then uses the Release's conditions.
+ * Returns undefined in two cases, and the caller then uses the Release's conditions:
+ * - No later rollout has started.
+ * - The awaited rollout succeeded, but a later one is a rollback.
  */
 function judgeReplaced(before: Release, current: Release): Progress<Release> | undefined {
   const { history = [] } = current.status ?? {};

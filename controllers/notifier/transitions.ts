@@ -138,8 +138,8 @@ function advance(
     state.rollout = toSeconds(failed.startedAt);
   }
   const last = history.at(-1);
-  // Look for the newest successful rollout whose new Pods have stayed up long enough. The last rollout alone would not
-  // do: with frequent commits, its Pods are always too new (`isSettling`).
+  // Report a recovery from `Failed` only after the Pods of a successful rollout have stayed up long enough. Search all
+  // unreported rollouts for that, because with frequent commits the last rollout's Pods are always too new.
   const settled = history.findLast(({ result, isSettling, startedAt }) =>
     result === "Succeeded" && !isSettling && toSeconds(startedAt) > state.rollout
   );

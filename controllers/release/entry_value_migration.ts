@@ -1,11 +1,13 @@
 /**
  * Moves possibly secret values out of the spec of a root Release that version 0.5.0 created.
  *
- * A root, here, is the Release that converts an Argo CD or Flux repository to other Releases. Its spec has a copy of
- * the entry point: the manifest that a user applies by hand to start Argo CD or Flux, such as the top Application.
- * Version 0.5.0 left the entry point's values in that copy even if they were not in Git, so plans and users with the
- * role `view` could read them. This module moves them to a Secret, and puts references to the Secret in their place. If
- * the root is itself applied from a manifest, its spec is left alone, and an annotation records the references.
+ * A root Release converts an Argo CD or Flux repository to other Releases. Its spec has a copy of the entry point. That
+ * is the manifest that a user applies by hand to start Argo CD or Flux, such as the top Application. Version 0.5.0 kept
+ * all values in that copy, even those that were not in Git. Plans could read them, and so could users with the role
+ * `view`.
+ *
+ * This module moves the values to a Secret, and puts references in their place. If a tool applies the root from a
+ * manifest, the module leaves the spec unchanged and records the references in an annotation.
  * @module
  */
 import { Buffer } from "node:buffer";
@@ -51,8 +53,8 @@ const APPLIER = /^(argocd-|kustomize-controller|helm|kubectl-client-side-apply)/
 
 export class EntryValueMigration {
   /**
-   * By Release key, a digest of the inputs of the last migration attempt that changed nothing. An attempt with the same
-   * inputs is skipped.
+   * Maps a Release's key to a digest of the inputs of its last migration attempt, if that attempt changed nothing. An
+   * attempt with the same inputs is skipped.
    */
   readonly #checked = new Map<string, string>();
 
@@ -84,8 +86,8 @@ export class EntryValueMigration {
     const forCommit = forSpec + source.artifact.digest;
     if ([forSpec, forCommit].includes(this.#checked.get(key) ?? "")) return undefined;
     try {
-      // Use the same salt in each attempt. The Secret's name depends on the salt, so a retry would otherwise create a
-      // second Secret and leave the first one behind.
+      // `record` derives the Secret's name from the salt. Keep the salt constant across attempts, or a retry would
+      // create a second Secret and leave the first one behind.
       const salt = keepsSpec ? recorded?.salt ?? sha256(`salt ${release.metadata.uid}`) : undefined;
       const extracted = hasReferences && !keepsSpec
         ? { settings, values: {}, readable: [] }
@@ -126,9 +128,9 @@ function isApplied(root: Release): boolean {
 }
 
 /**
- * Splits the conversion settings into the values to store in a Secret, and settings that refer to those values. Returns
- * undefined while an application that Convoy has taken over with `convoy switch` cannot be converted, because it is
- * then unknown which values that application uses.
+ * Splits the conversion settings in two: the values for the Secret, and settings that refer to those values. Returns
+ * undefined if the conversion fails for an application that Convoy has taken over with `convoy switch`, because that
+ * application's values are then unknown.
  */
 async function extract(
   ctx: ReconcileContext,

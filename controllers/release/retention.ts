@@ -85,9 +85,10 @@ export function splitRenders(
 }
 
 /**
- * Deletes the Renders (stored copies of rendered manifests) that the Release's retention policy no longer keeps. An
- * expired Render stays if the Release's inventory or its ReleaseSet refers to it, or if it has a generated Secret
- * value, such as a chart's random password, that no later Render has.
+ * Deletes the Renders (stored copies of rendered manifests) that have expired under the Release's retention policy. An
+ * expired Render stays in two cases:
+ * - The Release's inventory or its ReleaseSet refers to it.
+ * - It is the last Render that has a generated Secret value, such as a chart's random password.
  *
  * @returns the new `status.renders`; the same array if nothing was deleted
  */

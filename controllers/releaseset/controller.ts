@@ -130,8 +130,8 @@ function addEventHandlers(
     if (key) enqueue.addAfter(key, CLEANUP_DELAY_MS);
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };
-  // Do not reconcile a ReleaseSet for the event that its own update of a Release causes. That reconcile would only
-  // report that the update has started, and the update has often finished by the next periodic reconcile.
+  // When a ReleaseSet updates one of its Releases, ignore the resulting watch event. A reconcile would only report that
+  // the update has started, and the update has often finished by the next periodic reconcile.
   const isOwnWrite = (release: Release): boolean =>
     findOwningSets(sets, release).some((set) => reconciler.takeOwnWrite(set, release));
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
@@ -145,7 +145,8 @@ function addEventHandlers(
     if (isOnlyCommit && hasSameCommit(old, repository)) return;
     if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
       // This GitRepository is a snapshot: a copy that a ReleaseSet has fixed at one commit. Enqueue only the sets that
-      // own or share it. A set whose template refers to it by name notices the change in its next periodic reconcile.
+      // own or share it. Any other set whose template names the snapshot notices the change in its next periodic
+      // reconcile.
       const owner = repository.metadata.annotations[SNAPSHOT_OWNER] ?? findOwningSets(sets, repository).map(keyOf)[0];
       // Enqueue nothing until the snapshot has a status, because the sets already poll while they wait for its first
       // fetch. After that, enqueue them with priority, so that they update their Releases before other sets in the

@@ -24,8 +24,8 @@ import { SharedSnapshots } from "./sources/shared_snapshots.ts";
 import { waitingStatus } from "./status.ts";
 
 /**
- * The requeue delay of a *busy* ReleaseSet, one with work in progress, such as a rollout. A change of a Release's
- * status triggers no reconcile of its set, so a busy set polls the informer cache.
+ * The requeue delay of a *busy* ReleaseSet. A set is busy while it has work in progress, such as a rollout. It must
+ * poll the informer cache, because changes in the status of its Releases trigger no reconcile.
  */
 const BUSY_MS = 1_000;
 /** Many busy sets poll less often, because their polls would slow down the rollouts that they wait for. */

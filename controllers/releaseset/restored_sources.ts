@@ -1,6 +1,6 @@
 /**
- * Makes a ReleaseSet that was restored from a backup wait until its Git snapshots have been fetched again. A snapshot
- * is a copy of a GitRepository that is fixed at one commit, and a restored one no longer has its fetched files.
+ * After a restore from a backup, makes a ReleaseSet wait until its Git snapshots have been fetched again. A snapshot is
+ * a copy of a GitRepository that is fixed at one commit. The restore does not bring back its fetched files.
  * @module
  */
 import { FETCH_REQUESTED_AT, ROLLBACK_FETCH } from "../../shared/api/mod.ts";
@@ -12,11 +12,11 @@ import { requestRollbackFetch } from "./members.ts";
 import { findSharedSnapshots } from "./sources/shared_snapshots.ts";
 
 /**
- * Returns whether a restored set must wait, because the fetch of one of its Git snapshots has no result yet. Without
- * the wait, the set would replace that snapshot, which starts a rollout.
+ * Returns whether a restored set must wait. It waits until the fetch of each of its Git snapshots has a result.
+ * Otherwise the set would replace the unfetched snapshots, and that would start a rollout.
  *
- * If the set has an unfinished rollback, this also requests that its GitRepositories and snapshots are fetched before
- * those of other sets.
+ * If the set has an unfinished rollback, this function also requests priority for the fetches of its GitRepositories
+ * and snapshots.
  */
 export async function awaitSnapshots(
   { client, repositories }: Pick<SetDeps, "client" | "repositories">,

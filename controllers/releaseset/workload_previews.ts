@@ -20,7 +20,7 @@ interface Manifest extends Pick<Workload, "kind" | "name"> {
   header: Unstructured;
   replicas: unknown;
   /**
-   * Whether an autoscaler in the Render can keep the workload at zero replicas. It is unset if the Render has no
+   * Whether the rendered manifests have an autoscaler that can scale the workload to zero. It is unset if they have no
    * autoscaler for the workload.
    */
   mayIdle: boolean | undefined;

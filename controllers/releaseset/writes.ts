@@ -36,8 +36,8 @@ export class ReleaseWriter {
   readonly written: Map<string, RecentWrite> = new Map();
   readonly rejected: Map<string, RejectedWrite> = new Map();
   /**
-   * The generation that this writer's update gives each Release, by name. An entry is removed when the informer reports
-   * the Release.
+   * The generation that each Release will have after this writer's update, by name. The next informer event for the
+   * Release removes its entry.
    */
   readonly #generations = new Map<string, number>();
 

@@ -16,8 +16,8 @@ export type DriftResult =
     /** Why the cluster rejects the manifest, if another tool deploys it. The inventory does not store it. */
     rejection?: string;
     /**
-     * The API server's warnings about unknown fields that it drops from the manifest, for a Release that was converted
-     * from Argo CD or Flux. They are not stored in the ReleaseInventory.
+     * The API server's warnings that it drops unknown fields from the manifest. They are kept only for a Release that
+     * was converted from Argo CD or Flux, and are not stored in the ReleaseInventory.
      */
     dropped?: string[];
     /**
@@ -76,8 +76,8 @@ export class DriftCache extends ReleaseCache {
    */
   readonly reported = new Map<string, StoredDrift>();
   /**
-   * For a Release that only observes an Argo CD or Flux application: the objects that were removed from its manifests
-   * and may still exist on the cluster, by inventory entry ID. The times are from the monotonic clock.
+   * The objects that were removed from the manifests but may still exist on the cluster, by inventory entry ID. They
+   * are tracked only if the Release observes an application that Argo CD or Flux deploys. The times are monotonic.
    */
   readonly removed = new Map<string, { since: number; dueAt: number; exists?: boolean }>();
   /** The monotonic time until which results stored by a previous process are trusted without a new check. */
@@ -99,7 +99,10 @@ export class DriftCache extends ReleaseCache {
     return this.ignore.errors;
   }
 
-  /** Discards the results that depend on the credentials' permissions, if the Cluster has gained or lost write access. */
+  /**
+   * If Convoy has gained or lost write access to the cluster, marks the results that depend on permissions for a new
+   * check. Those are the Unknown results and the ones that were estimated without a dry run.
+   */
   updateAccess(isReadOnly: boolean): void {
     if (this.#isReadOnly === !isReadOnly) {
       for (const [id, { finding }] of this.checks) {

@@ -30,8 +30,9 @@ async function run(ctx: RoleContext): Promise<void> {
 }
 
 /**
- * Enqueues a Release when Argo CD's list of its objects that await a prune (`status.toolObject.unpruned`) changes, or
- * when its Cluster gains or loses write access.
+ * Enqueues a Release in two cases:
+ * - Its `status.toolObject.unpruned` changes. That field lists the objects that Argo CD has yet to prune.
+ * - Its Cluster gains or loses write access.
  */
 function watchInputs({ informers }: RoleContext, enqueue: (key: string) => void): () => void {
   const releases = informers.for<Release>(RELEASES);

@@ -25,16 +25,16 @@ const CHART_LABEL = "helm.sh/chart";
  * @param fields the paths at which the object differs from its manifest
  */
 export function readLiveVersion(live: Unstructured, manifest: Unstructured, fields: readonly string[]): LiveVersion {
-  // Flux adds a suffix to the chart label, which does not count as a difference. The live label is therefore used only
-  // if the drift check found it to differ.
+  // Take the chart label from the manifest unless the drift check reports it as different. Flux adds a suffix to the
+  // live label, which would otherwise look like another chart version.
   const labeled = fields.includes("/metadata/labels/helm.sh~1chart") ? live : manifest;
   return { images: listImages([live]), chartLabel: labeled.metadata.labels?.[CHART_LABEL] };
 }
 
 /**
  * Returns the chart and the images that are running, and also the desired ones if they differ.
- * @param checked a drift result for every object of the Render that `status.next` names. The results must come from
- * this process, because stored ones lack the live images
+ * @param checked a drift result for every object of the desired Render (`status.next`). The results must come from this
+ * process, because stored results lack the live images
  */
 export function describeObservedVersions(
   release: Release,
@@ -55,9 +55,8 @@ export function describeObservedVersions(
   const redact = isSecret
     ? createRedactor({ hasSecretInputs: false, objects })
     : createRenderRedactor(release, [render]);
-  // If the manifests were rendered with values from Secrets, a live image tag that is not in them may also come from a
-  // Secret. Show such a tag only if the tag of the same image is redacted neither in the rendered manifests nor in the
-  // previous status.
+  // If the manifests were rendered with values from Secrets, a live image's tag may come from a Secret too. Treat the
+  // tag as secret if the rendered manifests or the previous status redact the tag of an image with the same name.
   const hasPublicTag = (image: string): boolean => {
     const isPeer = (one: string): boolean => getName(one) === getName(image);
     const inGit = describePublicImages(rendered.filter(isPeer), ofRender).images;

@@ -118,14 +118,14 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
     const { writer, clock, events } = this.deps;
     const rejection = readRejection(release, checked);
     const verdict = rejection.condition ?? computeInSyncCondition(release, checked, clock.now());
-    // `opinion` is a sentence that says whether Argo CD or Flux reports the revision as synced. If the cluster rejects
-    // a manifest, append it only if it says "synced". Otherwise it would mostly name the commit, which the message
-    // about the rejection already does.
+    // `opinion` is a sentence such as "The cluster differs from commit abc1234", or one that says that Argo CD or Flux
+    // reports the revision as synced. Omit the first kind if the cluster rejects a manifest, because the message about
+    // the rejection already names the commit.
     if (opinion && (!rejection.condition || cache.syncedRender === release.status?.next?.renderRef)) {
       verdict.message += `. ${opinion}`;
     }
-    // Of the objects that Argo CD lists as awaiting a prune, ignore those that are in the rendered manifests. Argo CD
-    // may not yet have fetched the commit that adds them again.
+    // Argo CD lists the objects that it has yet to prune. Ignore those that are in the rendered manifests: a commit has
+    // added them again, and Argo CD may not have fetched that commit yet.
     const reported = release.status?.toolObject?.unpruned
       ?.filter((name) => checked.every(({ entry }) => formatEntry(entry) !== name));
     const unpruned = [...new Set([...removed?.existing.map(formatEntry) ?? [], ...reported ?? []])];

@@ -15,8 +15,8 @@ import { entryId, type EntryKey, entryKey, monitoredEntries } from "../../shared
 import type { DriftCache } from "./cache.ts";
 
 /**
- * The most removed objects to track for one Release. It needs a limit, because the ConfigMaps of a Kustomize generator
- * pile up if Argo CD or Flux does not prune.
+ * The maximum number of removed objects to track for one Release. The ConfigMaps of a Kustomize generator can pile up
+ * if Argo CD or Flux does not prune.
  */
 const MAX_OBJECTS = 100;
 const MAX_CONCURRENT_READS = 4;
@@ -29,7 +29,7 @@ export interface RemovedObjects {
    */
   kept: EntryKey[];
   existing: EntryKey[];
-  /** The requeue delay in milliseconds. No watch covers these objects. */
+  /** The delay in milliseconds until the next check. Convoy polls removed objects, because it does not watch them. */
   after: number;
 }
 
@@ -43,9 +43,9 @@ export function listUnprunedByTool(object: Unstructured): string[] {
 }
 
 /**
- * Returns the inventory entries of the objects that were removed from the manifests, if the Release only observes an
- * Argo CD or Flux application. These entries are no longer checked for drift or health, and stay in the inventory only
- * because they still have a `drift` field.
+ * Returns the inventory entries of the objects that were removed from the manifests. These entries have a `drift`
+ * result from an earlier check, but are no longer monitored. The list is empty unless the Release observes an
+ * application that Argo CD or Flux deploys.
  */
 export function listRemovedEntries(release: Release, inventory: ReleaseInventory | undefined): EntryKey[] {
   if (!isObservedApplication(release)) return [];
@@ -81,7 +81,7 @@ export async function checkRemovedObjects(
     } catch (error) {
       if (!(error instanceof StatusError || error instanceof DiscoveryError)) throw error;
     }
-    // The interval grows over time, because a tool that prunes at all does so soon after the commit.
+    // Argo CD or Flux usually prunes an object soon after the commit. So check often at first, and less often later.
     state.dueAt = now + Math.min(MIN_RECHECK_MS + (now - state.since) / 4, MAX_RECHECK_MS);
   }, MAX_CONCURRENT_READS);
   const kept = entries.filter((entry) => getState(entry).exists !== false);

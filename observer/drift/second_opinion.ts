@@ -16,8 +16,10 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { EntryDrift } from "./condition.ts";
 
 /**
- * The progress of Argo CD or Flux with a revision. `Behind` means that the tool has not deployed the revision, and
- * `Unknown` that it may have.
+ * The progress of Argo CD or Flux with a revision:
+ * - `Synced`: The tool reports the revision as synced.
+ * - `Behind`: The tool has not tried to deploy the revision.
+ * - `Unknown`: The tool has tried but does not report the revision as synced, or Convoy cannot read the tool's state.
  */
 type ToolProgress = "Synced" | "Behind" | "Unknown";
 
@@ -25,8 +27,8 @@ type ToolProgress = "Synced" | "Behind" | "Unknown";
 const GENERATOR_LAG_MS = 300_000;
 
 /**
- * Returns the message for a Release whose live objects differ from Convoy's rendered manifests, although Argo CD or
- * Flux reports the same revision as synced. The message names the likely cause.
+ * Returns a message that names the likely cause of a disagreement: Convoy finds that the live objects differ from its
+ * rendered manifests, but Argo CD or Flux reports the same revision as synced.
  */
 export function explainDifference({ spec }: Release, checked: readonly EntryDrift[]): string {
   const { tool, kind, namespace, name } = spec.convertedFrom!;
@@ -39,8 +41,8 @@ export function explainDifference({ spec }: Release, checked: readonly EntryDrif
 }
 
 /**
- * Returns the message for a Release whose live objects differ from Convoy's rendered manifests, while Argo CD or Flux
- * does not report that revision as synced. The message names the revision.
+ * Returns a message that says that the cluster differs from the Release's revision. Use it if Argo CD or Flux does not
+ * report that revision as synced either.
  */
 export function explainUnsynced({ spec, status }: Release, checked: readonly EntryDrift[], isBehind: boolean): string {
   const { revision } = status!.next!;
@@ -61,10 +63,12 @@ function hasUnexplainedDifference(checked: readonly EntryDrift[]): boolean {
 }
 
 /**
- * Reads whether the Argo CD or Flux object from which the Release was converted reports the Release's revision as
- * synced. That object's parents, such as an app of apps, must also have synced the commit that Convoy converted,
- * because the object may otherwise still have an earlier spec. The result is `Unknown` if one of these objects cannot
- * be read on the Release's cluster.
+ * Reads whether Argo CD or Flux reports the Release's revision as synced. It checks the object that the Release was
+ * converted from, such as an Application.
+ *
+ * The object's parents, such as an app of apps, must also have synced the commit that Convoy converted. Otherwise the
+ * object may still have an earlier spec. The result is `Unknown` if one of these objects cannot be read on the
+ * Release's cluster.
  */
 export async function readToolProgress(
   { client, target, now, signal }: { client: KubeClient; target: Target; now: number; signal: AbortSignal },

@@ -1,11 +1,11 @@
 /**
- * Finds the *tool's object* of a Release with `spec.observeOnly`: the Argo CD Application, Flux Kustomization or
- * HelmRelease that deploys the same application. This search is needed if the Release does not name that object in
- * `spec.convertedFrom`.
+ * Finds the Argo CD Application, Flux Kustomization or HelmRelease that deploys the same application as a Release with
+ * `spec.observeOnly`. This file calls it the *tool's object*. The search is needed if the Release does not name that
+ * object in `spec.convertedFrom`.
  *
  * A Release and a tool's object match if they share an index key, called a *mark*. A mark is one of these:
  * - The Release's `namespace/name`, which `convoy switch` records on the tool's object.
- * - The ID of a Kubernetes object or a Helm release that both deploy.
+ * - The ID of a Kubernetes object or a Helm release that belongs to the application.
  *
  * A watch event updates only the marks of the object that it reports.
  * @module
@@ -20,8 +20,8 @@ import { keyOf, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, monitoredEntries, toEntryKey } from "../../shared/status/inventory/mod.ts";
 
 /**
- * How many of a Release's objects serve as its marks. The tool may not list every object of the Release, but it is
- * unlikely to miss all of these.
+ * The maximum number of a Release's objects that are used as marks (index keys). Argo CD or Flux may not list every
+ * object, but it very likely lists at least one of these.
  */
 const MAX_SAMPLES = 5;
 /** Kinds that do not serve as marks, because several applications often deploy the same object. */
@@ -58,7 +58,7 @@ export class ToolIndex {
 
   /**
    * Updates the index for a watch event of an Argo CD or Flux object, and returns the keys of the Releases to
-   * reconcile. These are the Releases with a mark that the object has gained or lost.
+   * reconcile. If the object gains or loses a mark, the Releases with that mark need a reconcile.
    * @param isChanged whether the object's state has changed, for example because it was suspended. If so, the result
    * includes all Releases that share a mark with the object
    */
@@ -83,8 +83,9 @@ export class ToolIndex {
   }
 
   /**
-   * Returns the tool's objects that match the Release. Its marks are tried in order, and the first with a match wins.
-   * @param lookup returns the current object for an index entry, which may be left over from a watch that was replaced
+   * Returns the Argo CD or Flux objects that match the Release. It tries the Release's marks in order, and stops at the
+   * first mark that has a match.
+   * @param lookup returns the current object for an index entry. An entry can be outdated if its watch was replaced
    */
   find(release: string, lookup: (entry: EntryKey) => Unstructured | undefined): Unstructured[] {
     const { cluster, marks } = this.#followers.get(release)!;
@@ -110,8 +111,9 @@ export class ToolIndex {
 
 /**
  * Returns the marks of a Release: its own key, some of its objects, and its Helm release.
- * @param inventory unset if Argo CD or Flux runs on another cluster than the application. The only mark is then the
- * Release's key, which matches once `convoy switch` has recorded it on the tool's object
+ * @param inventory undefined if, for example, Argo CD or Flux runs on another cluster than the application. The
+ *   Release's key is then the only mark, so the Release has no match until `convoy switch` records that key on the Argo
+ *   CD or Flux object
  */
 export function listReleaseMarks(release: Release, inventory: ReleaseInventory | undefined): string[] {
   const { metadata: { name }, spec: { render: { helm, targetNamespace } } } = release;

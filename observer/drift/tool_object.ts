@@ -1,7 +1,9 @@
 /**
- * Writes a Release's `status.toolObject` during a migration. *The tool* is Argo CD or Flux, and *the tool's object* is
- * the Application, Kustomization or HelmRelease whose application the Release observes or has taken over. A *root* is a
- * Release that converts the tool's objects in a Git repository to Releases.
+ * Writes a Release's `status.toolObject` during a migration from Argo CD or Flux. This file uses these terms:
+ * - *The tool* is Argo CD or Flux.
+ * - *The tool's object* is an Application, Kustomization or HelmRelease. A Release observes the same application, or
+ *   has taken it over.
+ * - A *root* is a Release that reads the tool's objects from a Git repository and converts them to Releases.
  * @module
  */
 import {
@@ -60,8 +62,9 @@ import { listReleaseMarks, listSamples } from "./tool_index.ts";
 import { getObject, ToolWatches } from "./tool_watches.ts";
 
 /**
- * The delay before checking again for changes that cause no watch event in this process. Either a cluster has become
- * reachable again, or a root Release has changed that another shard of Convoy's controllers handles.
+ * The polling interval for two changes that cause no watch event in this process:
+ * - A cluster becomes reachable again.
+ * - A root Release changes, and it belongs to another shard of Convoy's controllers.
  */
 const RETRY_MS = 60_000;
 const GROUPS: ReadonlyMap<string, string> = new Map([...DEPLOYER_GROUPS, ["ApplicationSet", "argoproj.io"]]);
@@ -91,8 +94,8 @@ interface Caches {
 interface ToolAccess {
   watches: ToolWatches;
   /**
-   * Whether the Release may learn the state of this object. This needs its own check, because the watches use the
-   * Cluster's credentials instead of the Release's.
+   * Whether the Release has permission to read this object. The watches use the Cluster's credentials instead of the
+   * Release's, so they can return objects that the Release may not read.
    */
   mayRead(entry: EntryKey, live: Unstructured | undefined): Promise<boolean>;
 }
@@ -157,7 +160,10 @@ class ToolObjectReconciler {
    * shard.
    */
   readonly #roots = new Map<string, { root: Release | undefined; readAt: number }>();
-  /** The watches for each pool of connections. A shard uses a separate pool for the Clusters of other shards. */
+  /**
+   * One `ToolWatches` for each pool of cluster connections. With sharding, a process has two pools: one for the
+   * Clusters of its own shard, and one for those of other shards.
+   */
   readonly #watches = new Map<Targets, ToolWatches>();
 
   constructor(
@@ -262,7 +268,8 @@ class ToolObjectReconciler {
 
   /**
    * Searches the cluster for the Argo CD or Flux object that deploys the Release's application, and reads its state.
-   * This is for a Release whose spec does not name that object, such as one that `convoy import` wrote.
+   * The search is needed if the Release's spec does not name that object, for example because `convoy import` wrote the
+   * spec.
    */
   async #search(release: Release): Promise<Reading> {
     const id = getToolClusterId(release);
@@ -282,8 +289,8 @@ class ToolObjectReconciler {
       const found = await watches.search(reader, listReleaseMarks(release, inventory));
       if (found.some(({ kind }) => kind === "pending")) return {};
       const objects = found.flatMap((one) => getObject(one) ?? []);
-      // If several objects match, report one that `convoy switch` has stopped. That is the most urgent state, because
-      // the Release still only observes, so nothing deploys the manifests of that object.
+      // If several objects match, prefer one that `convoy switch` has stopped. Its state is the most urgent: the tool
+      // has stopped deploying, and the Release still only observes, so nothing deploys the application.
       const object = objects.find(isSwitched) ?? objects[0];
       if (!object) return found.length > 0 ? unreadable(describeDeniedWatch(name)) : { result: null };
       if (!await mayRead(toEntryKey(object), object)) return unreadable(describeDeniedGrant(name));
@@ -293,15 +300,16 @@ class ToolObjectReconciler {
       return left > 0 ? { result: { ...result, switch: "InProgress" }, after: left } : { result };
     } catch (error) {
       const cause = describeAccessError(error, name);
-      // Report the error only if the Release is known to have an Argo CD or Flux object, because it names the cluster
-      // of that object or already has `status.toolObject`.
+      // Report the error only if the Release is known to have an Argo CD or Flux object. That is known if the Release
+      // names the tool's cluster, or already has `status.toolObject`.
       return { ...(id !== undefined || release.status?.toolObject) && unreadable(cause), after: RETRY_MS };
     }
   }
 
   /**
-   * Returns a copy of the Release whose `spec.cluster` names a Cluster with `id` as its `status.clusterID`. The copy is
-   * used to read the Argo CD or Flux object on that cluster. Returns undefined if the Release may use no such Cluster.
+   * Finds a Cluster whose `status.clusterID` is `id`, and returns a copy of the Release that points to this Cluster.
+   * The caller uses the copy to read the Argo CD or Flux object there. Returns undefined if the Release has no access
+   * to such a Cluster.
    */
   async #findReader(release: Release, id: string): Promise<Release | undefined> {
     const { shard, signal } = this.ctx;
@@ -337,7 +345,10 @@ function describeAccessError(error: unknown, cluster: string): string {
   return isDenied ? `no Grant lets the Release use Cluster ${cluster}` : `Cluster ${cluster} is not available`;
 }
 
-/** Whether `convoy switch` has turned off the Argo CD or Flux object, and that has not been completely undone. */
+/**
+ * Whether `convoy switch` has stopped the Argo CD or Flux object. This includes `Detached`: a Flux object that runs
+ * again, but that its parent Kustomization does not update from Git yet.
+ */
 function isSwitched(object: Unstructured): boolean {
   return ["Stopped", "Detached"].includes(readToolState(object));
 }
@@ -363,13 +374,13 @@ function describeConverted(
     return { result: { state: own ? state : "Absent", ...unpruned.length > 0 && { unpruned } } };
   }
   const { finished } = root.spec.render.convert!;
-  // An object that deploys other Argo CD or Flux objects counts as a parent only if its source is the root Release's
-  // repository, because the root Release does not convert objects from other repositories.
+  // An object counts as a parent if it deploys other Argo CD or Flux objects from the root Release's repository.
+  // Objects from other repositories do not count, because the root Release does not convert them.
   const isParent = !own ||
     (hasChildren(own) && release.spec.source.git?.repository === root.spec.source.git?.repository);
-  // For a Release that still only observes, report a parent that `convoy switch --finish` has stopped. That is the
-  // object itself if it is a parent, or else a stopped ancestor if the command did not complete. In that state, only a
-  // command for the whole root Release gets the application deployed again.
+  // `convoy switch --finish` stops parents, such as an app of apps. If this Release still only observes, name the
+  // stopped parent in its status. The user must then run a command for the whole root Release to get the application
+  // deployed again. If `object` is not a parent itself, name a stopped ancestor only while `--finish` is incomplete.
   const parent = !release.spec.observeOnly
     ? undefined
     : isParent
@@ -390,8 +401,8 @@ function describeConverted(
 }
 
 /**
- * Returns the revision that the live objects matched when Convoy first saw that `convoy switch` had stopped the Argo CD
- * or Flux object.
+ * Returns the revision that was live when `convoy switch` stopped the Argo CD or Flux object. Convoy records it when it
+ * first sees the stopped object. The result is undefined if the cluster did not match the Release's revision then.
  */
 function findDeployedRevision(release: Release): string | undefined {
   const { toolObject, next } = release.status ?? {};

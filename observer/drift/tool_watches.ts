@@ -22,13 +22,13 @@ import { ToolIndex } from "./tool_index.ts";
 export class ToolWatches {
   readonly #named: LiveObjects;
   /**
-   * The watches that `search` uses. Their events fill `#index`. They are separate from those of `lookUp`, so that the
-   * index is built only for the clusters for which `search` is called.
+   * The watches that `search` uses. Their events fill `#index`. `lookUp` uses `#named` instead, so Convoy builds no
+   * index for a cluster that no Release searches.
    */
   readonly #searched: LiveObjects;
   readonly #index = new ToolIndex();
 
-  /** @param enqueue is called for each Release for which `lookUp` or `search` may now return something else */
+  /** @param enqueue is called with a Release's key when its result from `lookUp` or `search` may have changed */
   constructor(private readonly targets: Targets, clock: Clock, enqueue: (release: string) => void) {
     this.#named = new LiveObjects(targets, clock, {
       onChange({ release, object, old }) {
@@ -66,8 +66,8 @@ export class ToolWatches {
     this.#named.detach(key);
     const target = await this.targets.get(namespace, name);
     const kinds: EntryKey[] = [];
-    // Skip the kinds that the cluster does not serve, such as Flux's kinds on a cluster with only Argo CD. Watches for
-    // them would be retried until the Release is detached.
+    // Skip the kinds that the cluster does not serve, such as Flux's kinds on a cluster with only Argo CD. Their
+    // watches would keep failing and retrying.
     for (const [kind, group] of DEPLOYER_GROUPS) {
       if (await target.resourceFor({ group, kind })) kinds.push({ group, kind, namespace: "", name: "" });
     }

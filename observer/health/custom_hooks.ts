@@ -1,4 +1,4 @@
-/** Assesses the hooks of custom kinds that run to completion. @module */
+/** Assesses hooks that are custom resources and run to completion, such as a Tekton PipelineRun. @module */
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import {
   alwaysReportsRun,
@@ -13,8 +13,8 @@ import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../shared/kube/client/mod.ts";
 
 /**
- * How long a hook without a status counts as Progressing, in case a controller is about to write one. This applies if
- * the status schema in the hook's CRD does not already tell Convoy to wait.
+ * How long a hook without a status counts as Progressing, in case a controller is about to write one. A hook can stay
+ * Progressing for longer if the schema in its CRD shows that a status is expected.
  */
 const FIRST_STATUS_MS = 10_000;
 

@@ -22,8 +22,8 @@ import { observeEntry, readEntry } from "./observe.ts";
 export type StartedHook = HookRecord & { renderRef: string; startedAt: string };
 
 /**
- * The state of a hook, and the object that it was assessed from. `after` is the delay in ms until the state can change
- * without a watch event.
+ * The state of a hook. `object` is the live object that was assessed. `after` is the delay in ms until the state can
+ * change without a watch event.
  */
 export type HookHealth = AssessedHook & { object?: Unstructured | undefined; after?: number | undefined };
 

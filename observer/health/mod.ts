@@ -59,8 +59,8 @@ async function run(ctx: RoleContext): Promise<void> {
 
 function mayHoldResult(object: Unstructured): boolean {
   const isJob = object.kind === "Job" && object.apiVersion.startsWith("batch/");
-  // `hasFinished` understands only Jobs and Pods. A hook of a custom kind may have finished too, so its last state is
-  // always kept, to be assessed later.
+  // A hook that is a custom resource may hold a result too, but `hasFinished` understands only Jobs and Pods. So always
+  // return true for such a hook. Convoy then keeps its last state, and assesses it later.
   if (wasCreatedAsHook(object) && usesGenericRules(object as JsonObject)) return true;
   return (isJob || wasCreatedAsHook(object)) && hasFinished(object);
 }

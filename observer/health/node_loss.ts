@@ -1,6 +1,7 @@
 /**
- * Adjusts the health of workloads that have Pods on lost nodes, which are nodes that have stopped reporting. A lost
- * node must not fail a rollout, but the rollout must not succeed either if no Pod has run the new template.
+ * Adjusts the health of workloads that have Pods on lost nodes. A node is lost if it has stopped reporting.
+ *
+ * A lost node must not fail a rollout. But a rollout may succeed only after at least one Pod has run the new template.
  * @module
  */
 import type { Clock } from "../../shared/base/runtime/mod.ts";
@@ -51,9 +52,9 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
   const pods = result.pods = omitUnset({ ...result.pods!, lost: undefined });
   const hasProblem = pods.fault !== undefined || pods.restart !== undefined;
   const wasBlocked = entry.isPromoting || Date.parse(entry.promotedAt ?? "") >= rolloutStartedAt;
-  // After a workload has waited for a lost node, only the rollout's timeout may fail it. `isRoutine` ensures that. The
-  // workload's own deadlines, such as `progressDeadlineSeconds`, kept running during the wait, so they may have expired
-  // through no fault of the new version.
+  // If the workload has waited for a lost node, set `isRoutine`, so that only the rollout's timeout can fail it. Its
+  // own deadlines, such as `progressDeadlineSeconds`, kept running during the wait. They may have expired although the
+  // new version works.
   if (rollout && wasBlocked && !hasProblem && !workload.isHealthy && !OTHER_KINDS.includes(entry.kind)) {
     pods.isRoutine = true;
   }
@@ -62,8 +63,8 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
   result.message = `${result.message}; ${loss.message}`;
   result.pods = { ...pods, lost };
   if (loss.effect === "None" || hasProblem) return;
-  // A DaemonSet needs no Pod on a lost node. Kubernetes also omits that node from the desired count, unless the Pods
-  // tolerate its taints.
+  // A DaemonSet needs no Pod on a lost node, so report it as healthy. Its own status may disagree: if the Pods tolerate
+  // the lost node's taints, Kubernetes still counts that node in `desiredNumberScheduled`.
   if (loss.effect === "Complete" && entry.kind === "DaemonSet") {
     result.state = "Healthy";
     return;
@@ -81,9 +82,10 @@ export function applyNodeLoss(result: EntryResult, loss: NodeLoss | undefined, w
 }
 
 /**
- * Lets the rollout time out if lost nodes are not all that it waits for. A workload that waits for a lost node has the
- * flag `isPromoting`, which suspends the rollout's timeout. This function clears those flags if another object is
- * unhealthy for a different reason.
+ * Keeps the rollout's timeout running if the rollout waits for a lost node and also for something else.
+ *
+ * A workload that waits for a lost node has the flag `isPromoting`, which suspends the timeout. This function clears
+ * those flags if another object is unhealthy for a different reason.
  */
 export function awaitLostNodes(results: readonly EntryResult[]): void {
   const blocked = results.filter(({ isPromoting, pods }) => isPromoting && pods?.lost);

@@ -232,8 +232,8 @@ function toInventoryEntries(entries: InventoryHealth["entries"], now: number): A
       ...detail,
       cause,
       isStarting: assessed.isStarting || undefined,
-      // An entry for one of Convoy's own objects, such as a child Release, gets no `lastHealthy` if its health is
-      // ignored. A Release that follows an Argo CD or Flux repository can have 10,000 such entries, and its
+      // Omit `lastHealthy` for Convoy's own objects, such as child Releases, if their health is ignored. This saves
+      // space: a Release that follows an Argo CD or Flux repository can have 10,000 such entries, and its
       // ReleaseInventory must fit in one API request.
       lastHealthy: entry.group === GROUP && hasHealthPrefix(message, "Ignored") ? undefined : lastHealthy,
       hasOutdatedPods,

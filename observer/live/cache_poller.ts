@@ -7,12 +7,12 @@ const SWEEP_MS = 1_000;
 type Check = () => boolean;
 
 /**
- * Enqueues a Release's key once a check returns true. A check is a function that tests cached state, and each key has
- * at most one. It costs far less than a reconcile, so it can be polled much more often.
+ * Polls a check for each Release, and enqueues the Release once its check returns true. A check is a function that
+ * tests cached state. It costs far less than a reconcile, so it can run much more often.
  *
- * The polling interval of a check doubles up to one second. From then on, the check shares one timer with the others. A
- * timer costs more than a check, and there can be many: one for every Release that the Release controller has yet to
- * reconcile.
+ * Each check starts with its own timer, and its interval doubles after every poll. Once the interval reaches one
+ * second, the check moves to a shared timer. This saves CPU time when many Releases wait, because a timer costs more
+ * than a check.
  */
 export class CachePoller {
   readonly #cancels = new Map<string, () => void>();

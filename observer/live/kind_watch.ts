@@ -119,8 +119,8 @@ export class KindWatch {
   #listScopes({ namespace, name }: EntryKey): WatchScope[] {
     const scopes = this.resource.namespaced ? [{}, { namespace }, { namespace, name }] : [{}, { name }];
     if (this.objects === "Owned") return scopes;
-    // `Observed` objects of a namespaced kind are not watched cluster-wide. They lack Convoy's label, so the watch has
-    // no label selector and would cache every object of that kind.
+    // For a namespaced kind, skip the cluster-wide scope if the objects are `Observed`. They lack Convoy's label, so a
+    // cluster-wide watch could not filter by label, and would cache every object of that kind.
     return (this.objects === "Observed" ? scopes.slice(-2) : scopes.slice(0, -1)).map((scope) => ({
       ...scope,
       unlabeled: true,

@@ -99,9 +99,9 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
         heartbeat.sender.expect(key);
         return schedule.run(key, (changedAt) => reconciler.reconcile(key, changedAt, signal));
       },
-      // After a change of `spec.source`, this loop's reconcile waits until the Release controller has seen the new
-      // spec. An earlier reconcile would only repeat the old result. This is common, because a ReleaseSet changes
-      // `spec.source` whenever it updates a Release.
+      // After a change of `spec.source`, postpone this loop's reconcile until the Release controller has seen the new
+      // spec. Until then, a reconcile would only repeat the old result. Such changes are common, because a ReleaseSet
+      // changes `spec.source` whenever it updates a Release.
       deferUpdate: (old, { metadata, spec, status }) =>
         status?.observedGeneration === old.metadata.generation && !metadata.deletionTimestamp &&
         !equalJson(old.spec.source, spec.source) &&

@@ -111,8 +111,8 @@ function showsLostNode(pod: JsonObject, containers: readonly JsonObject[]): bool
 }
 
 /**
- * Whether a pending Pod may be waiting to mount a PersistentVolumeClaim. A missing sandbox is the sign, because the
- * kubelet creates the sandbox only after it has mounted the volumes.
+ * Whether a pending Pod may be waiting to mount a PersistentVolumeClaim. Such a Pod has no sandbox yet
+ * (`PodReadyToStartContainers=False`), because the kubelet creates the sandbox only after it has mounted the volumes.
  */
 function awaitsClaim(pod: JsonObject): boolean {
   return getString(pod, "status", "phase") === "Pending" &&

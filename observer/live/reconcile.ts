@@ -172,10 +172,10 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
   }
 
   /**
-   * Writes the results to the ReleaseInventory, and then this loop's condition (`InSync` or `Healthy`) to the Release.
-   * The write of the condition may be postponed to save requests.
-   * @returns `after`, the requeue delay in ms, and `isInBacklog`, which is true if the condition is postponed until the
-   * Release controller has reconciled the Release
+   * Writes the results to the ReleaseInventory. Then writes this loop's condition (`InSync` or `Healthy`) to the
+   * Release, or postpones that write to save requests.
+   * @returns `after` is the requeue delay in ms. `isInBacklog` is true if the write waits for the Release controller to
+   * reconcile the Release
    */
   async #writeReport(ctx: ObserverContext<Cache>, report: Report): Promise<{ after: number; isInBacklog: boolean }> {
     const { clock, writer } = this.deps;

@@ -56,9 +56,9 @@ export class Schedule {
   }
 
   /**
-   * Enqueues the Release once `isDue` is true, or after {@link MAX_DEFERRAL_MS} at the latest. A reconcile that starts
-   * earlier for another reason replaces the deferred one. Returns false, and does nothing, while the Release is being
-   * reconciled.
+   * Enqueues the Release once `isDue` is true, or after {@link MAX_DEFERRAL_MS} at the latest. If another event
+   * triggers a reconcile first, the deferred reconcile is canceled. If a reconcile is running now, this method does
+   * nothing and returns false.
    */
   defer(key: string, isDue: () => boolean): boolean {
     if (this.#running.has(key)) return false;

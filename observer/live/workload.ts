@@ -46,8 +46,8 @@ export function readWantedPods(workload: LiveObject): WantedPods | undefined {
 }
 
 /**
- * Whether an autoscaler has set the replica count, judging by `managedFields`. Most do so through the `scale`
- * subresource.
+ * Whether `managedFields` shows that an autoscaler has set the replica count. Most autoscalers write to the `scale`
+ * subresource. This function recognizes the others by "scaler" in the name of their field manager.
  */
 export function isAutoscaled({ metadata }: LiveObject): boolean {
   return (metadata.managedFields ?? []).some(({ manager = "", subresource, fieldsV1 }) =>
@@ -81,8 +81,8 @@ export async function listPods(client: KubeClient, workload: LiveObject, signal:
       ...next && { continue: next },
     });
     const own = page.items.filter((pod) => belongsTo(pod, workload)).map(samplePod);
-    // Pods below a StatefulSet's partition are omitted, because they run an earlier template. A Pod on a lost node is
-    // never omitted, because even below the partition it blocks the StatefulSet's update.
+    // In a StatefulSet with a `partition`, omit the Pods that keep an earlier template. But always include a Pod on a
+    // lost node: it blocks the StatefulSet's update, even if its ordinal is below the partition.
     samples.push(...own.filter(({ revision, isLost }) => !partition || isLost || revision === updateRevision));
     next = page.metadata.continue;
   } while (next);

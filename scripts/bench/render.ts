@@ -145,7 +145,7 @@ async function writeSources(dir: string): Promise<void> {
   await mkdir(join(dir, "kustomization"));
   await writeFile(join(dir, "chart/Chart.yaml"), "apiVersion: v2\nname: small\nversion: 1.0.0\n");
   await writeFile(join(dir, "chart/templates/a.yaml"), "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n");
-  // The patch makes Kustomize load its OpenAPI schema.
+  // The patch makes Kustomize load its OpenAPI schema, so the measured startup includes that work.
   await writeFile(
     join(dir, "kustomization/kustomization.yaml"),
     "configMapGenerator: [{name: a, literals: [a=b]}]\n" +

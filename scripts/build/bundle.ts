@@ -94,8 +94,8 @@ function link(entries: readonly string[], cwd: string = ROOT): Promise<Map<strin
 
 /**
  * Replaces each package's folder in the chunks with the package's name. esbuild names modules by the path from `cwd` to
- * Deno's cache, which differs between machines.
- * @param folders the name of the package in each folder
+ * Deno's cache, and that path differs between machines.
+ * @param folders maps each folder to the name of its package
  */
 function renamePackages(chunks: Map<string, string>, folders: ReadonlyMap<string, string>, cwd: string): void {
   const names = new Map(folders.entries().map(([folder, name]) => [`"${relative(cwd, folder)}/`, `"${name}/`]));

@@ -1,9 +1,9 @@
 /**
  * Builds small, separate programs for CLI commands such as `convoy status`, so that they load less code.
  *
- * A bundler puts each source file into one chunk as a whole. In the main program, a command that imports a file
- * therefore also loads the parts of it that only the server needs, such as every schema. A separate program contains
- * only the declarations that its commands use.
+ * A bundler never splits a source file across chunks. So when a command of the main program imports a file, it also
+ * loads that file's server-only code, such as schemas. A separate program contains only the declarations that its
+ * commands use.
  * @module
  */
 import { join, resolve } from "node:path";
@@ -13,8 +13,8 @@ import { ROOT } from "../repository.ts";
 import { SourceModules } from "./source_modules.ts";
 
 /**
- * Each inner list is one program. Putting several commands into one program saves disk space, but each of them then
- * loads some of the others' code.
+ * Each inner list names the commands of one program. Commands that share a program need less disk space, but each
+ * command then also loads some code of the other commands.
  */
 export const CLIENT_PROGRAMS: readonly (readonly CommandName[])[] = [
   ["status", "wait"],
@@ -70,8 +70,8 @@ export async function writeClientPrograms(dir: string): Promise<string[]> {
 
 function createPlugin(commands: readonly CommandName[], modules: SourceModules): Plugin {
   const included = commands.map(findCommandModule);
-  // The dynamic imports in these files are left out of the program, because its commands never execute them. They load
-  // tracing and, in `mod.ts`, start the render engines.
+  // Leave the dynamic imports of these files out of the program, because its commands never execute them. The imports
+  // in `tracing.ts` load the tracing code, and those in `mod.ts` start the render engines.
   const otherLoaders = ["cli/common/tracing.ts", ...commands.includes("render") ? [] : ["mod.ts"]];
   const isAbsent = (importer: string, path: string): boolean =>
     importer === join(ROOT, "cli/load_commands.ts")

@@ -5,8 +5,8 @@ import { type Identifier, type ImportDeclaration, type Literal, parse, type Prog
 import { transform } from "esbuild";
 
 /**
- * Async functions that commands rarely call. Their imports become dynamic, so that such a function and the packages
- * that it needs are loaded only on its first call.
+ * Async functions that commands rarely call. The build imports these functions dynamically, so each function and its
+ * packages are loaded only on the first call.
  */
 const DEFERRED = ["loadRevision", "openHttpTunnel", "openSocksTunnel"];
 

@@ -15,7 +15,7 @@ export const SPLIT_BUNDLE = "lib/mod.js";
 /**
  * Writes the bundled JavaScript and `assets` below the folder `output`.
  * @param main The code of each chunk of the main program, by file name.
- * @param clients The same for the small programs of CLI commands (see client_programs.ts).
+ * @param clients The code of each chunk of the small CLI programs (see client_programs.ts), by file name.
  */
 export async function writeSplitBundle(
   output: string,

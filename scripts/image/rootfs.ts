@@ -75,7 +75,7 @@ function addBundle(tree: DebianTree, bundle: string): void {
   if (!existsSync(bundle)) throw new ImageError(`${bundle} does not exist. Run: deno task build`);
   copyFileSync(Deno.execPath(), tree.prepare("/usr/local/bin/deno"));
   tree.copyLibraries([Deno.execPath(), tree.copy("/usr/bin/env")]);
-  // The V8 flags are in a variable, which env expands, because Linux before 5.1 cuts a shebang after 127 bytes.
+  // Linux before 5.1 cuts a shebang after 127 bytes. To keep it short, `env` reads the V8 flags from a variable.
   const shebang = "#!/usr/bin/env -S deno run -A --quiet --no-config --ext=js ${IMAGE_V8_FLAGS}\n";
   cpSync(dirname(bundle), tree.prepare("/usr/lib/convoy"), { recursive: true });
   // The import is absolute, because Deno would resolve a relative one from the location of the symlink.

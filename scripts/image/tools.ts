@@ -5,7 +5,7 @@ export class ImageError extends Error {}
 
 /** Returns a program's standard output. @throws ImageError if it is missing or exits with a code not in `codes`. */
 export function runTool(program: string, args: string[], { cwd = ".", codes = [0] } = {}): string {
-  // ldd must list Debian's libraries, and not those that the host's variables or its ld.so.conf prefer.
+  // Make ldd list Debian's libraries, even if the host's environment variables or ld.so.conf point to others.
   const env = { LC_ALL: "C", LD_LIBRARY_PATH: `/lib/${Deno.build.arch}-linux-gnu`, LD_PRELOAD: "" };
   try {
     const { code, stdout, stderr } = new Deno.Command(program, { args, cwd, env }).outputSync();

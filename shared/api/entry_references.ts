@@ -1,10 +1,12 @@
 /**
- * Reads the annotation that says which Secret holds a root Release's private values. entry_values.ts explains root
- * Releases, private values and the references that stand in for them.
+ * Reads the annotation that names the Secret with a root Release's private values. A *root Release* converts an Argo CD
+ * or Flux repository to Releases. A *private value*, such as a Helm parameter, is one that the repository does not
+ * contain.
  *
- * Normally the references replace the values in the root's spec. That is impossible if the root is itself applied from
- * a manifest that contains the values, because the next apply would restore them. The root then keeps the values and
- * gets this annotation, and the Releases that it generates still contain only references.
+ * Normally, `convoy bootstrap` replaces these values in the root's spec with placeholders (see entry_values.ts). That
+ * does not work if the root is applied from a manifest that contains the values, because the next apply would restore
+ * them. Such a root keeps the values and gets this annotation. The Releases that it generates contain only
+ * placeholders.
  * @module
  */
 import * as z from "zod";
@@ -15,11 +17,14 @@ import type { Release } from "./kinds/types.ts";
 export const ENTRY_REFERENCES = "convoy.kumodo.io/entry-references";
 
 const entryReferences = z.object({
-  /** The digest of the Release's UID and `spec.render.convert.objects` when these were checked for private values. */
+  /**
+   * The digest of the Release's UID and `spec.render.convert.objects`, from when Convoy last searched these objects for
+   * private values.
+   */
   digest: z.string(),
   /**
-   * Hashed together with each private value to form the placeholder that replaces it. Plans show the placeholders, and
-   * without a salt their readers could test a guessed value.
+   * The placeholder for a private value is a hash of this salt and the value. Plans show the placeholders, so without a
+   * salt, a reader of a plan could confirm a guessed value.
    */
   salt: z.string(),
   /**
@@ -41,8 +46,9 @@ export function readEntryReferences({ metadata, spec }: Release): EntryReference
 }
 
 /**
- * Lists the names of the Secrets with a root Release's private values. There are two if `spec.render.convert.objects`
- * has both references and plain values: the default Secret, and the one that the annotation names.
+ * Lists the names of the Secrets with a root Release's private values. There are at most two:
+ * - `ROOT-entry-values`, if `spec.render.convert.objects` contains placeholders for private values.
+ * - The Secret that the annotation `convoy.kumodo.io/entry-references` names.
  */
 export function listEntryValuesSecrets(root: Release): string[] {
   const hasReferences = hasEntryValue(root.spec.render.convert?.objects ?? null);

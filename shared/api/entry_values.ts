@@ -1,13 +1,13 @@
 /**
  * Defines the references (placeholders) that keep private values out of Release specs.
  *
- * To follow an Argo CD or Flux repository, a root Release converts the tool's objects to Releases. It starts from the
- * entry point: the objects that were applied by hand, such as the top Application, which it stores in
- * `spec.render.convert.objects`. A value in them, such as a Helm parameter, is private if the repository does not
+ * A *root Release* follows an Argo CD or Flux repository, and converts that tool's objects to Releases. It starts from
+ * the *entry point*: the objects that were applied by hand, such as the top Application. The root stores these objects
+ * in `spec.render.convert.objects`. A value in them, such as a Helm parameter, is *private* if the repository does not
  * contain it.
  *
- * `convoy bootstrap` stores such values in a Secret, and puts references in the root's spec instead. The generated
- * Releases inherit the references, and each resolves its own from the Secret.
+ * `convoy bootstrap` stores private values in a Secret, and puts references in the root's spec instead. Each generated
+ * Release inherits references, and reads their values from the Secret.
  * @module
  */
 import { stringifyJson } from "../base/json/mod.ts";
@@ -35,8 +35,8 @@ export const ENTRY_NUMBER_PREFIX = "908172";
 export const SHORT_ENTRY_NUMBER = new RegExp(`^${ENTRY_NUMBER_PREFIX}0\\d{8}$`);
 const NUMBER_KEY_PREFIX = `${ENTRY_VALUE_PREFIX}n`;
 /**
- * The prefix of a reference to a value derived from a private value. For example, an app-of-apps chart may compute a
- * child Application's parameter from one. The Secret stores the derived value as JSON.
+ * The prefix of a reference to a value that is derived from a private value. For example, an app-of-apps chart may
+ * compute a child Application's parameter from one. The Secret stores the derived value as JSON.
  */
 export const ENTRY_JSON_PREFIX = `${ENTRY_VALUE_PREFIX}j`;
 
@@ -61,8 +61,8 @@ export function hasEntryValue(value: unknown): boolean {
 }
 
 /**
- * Returns the Secret key that holds the value of a reference. Releases load the Secret through
- * `substitute.variablesFrom`, so the key must be a valid variable name, and a numeric reference gets a prefix.
+ * Returns the Secret key that holds the value of a reference. A numeric reference gets a prefix, because the key must
+ * be a valid variable name: Releases load the Secret through `substitute.variablesFrom`.
  */
 export function getEntryValueKey(reference: string): string {
   return reference.startsWith(ENTRY_NUMBER_PREFIX) ? NUMBER_KEY_PREFIX + reference : reference;

@@ -41,9 +41,8 @@ export interface FolderView {
   /** Rules that hide files, as in `render.ignore`. */
   ignore?: readonly string[];
   /**
-   * A pattern that lets the caller skip folders that cannot contain what it looks for. If no file that the build reads
-   * matches the pattern, the folder is not rendered, and the result has no objects. The folder is always rendered if a
-   * manifest file cannot be decoded as text, because that file cannot be searched.
+   * Skips the rendering if none of the build's input files matches this pattern. The result then has no objects. If a
+   * manifest file cannot be decoded as text, it cannot be searched, so the folder is always rendered.
    */
   mentions?: RegExp;
 }

@@ -6,7 +6,7 @@ import { tryParseDocuments } from "../base/yaml/mod.ts";
 /** Replaces a credential in the objects that a following root stores. */
 export const REDACTED = "<redacted>";
 
-/** Matches the point in an error message at which it starts to quote an object, a patch or a value, such as `{`. */
+/** Matches the start of a quoted object, patch or value in an error message, for example an opening `{`. */
 const QUOTED = /(?<!\$)\{|\bmap\[|`|\n|\[patch: /;
 /**
  * Matches text that may be confidential: a Secret, a patch of one, a generator's literals, an inline credential, or a

@@ -63,9 +63,9 @@ export function recordHiddenSpans(objects: readonly Unstructured[], origin: Rend
 }
 
 /**
- * Returns the positions of the rendered lines that contain a value from a Secret that the chart has read with `lookup`.
- * A plan masks all of these lines. A diff does not mask a value that also appears in the chart's own files, such as a
- * default password. In a plan, showing that value would reveal that the Secret still has it.
+ * Returns the positions of the rendered lines that contain a value from a Secret lookup (Helm's `lookup`). A plan masks
+ * all of these lines. This is stricter than a diff, which shows a value if the chart's own files also contain it, such
+ * as a default password. Showing that value in a plan would reveal that the Secret still has it.
  */
 export function recordLookupSpans(objects: readonly Unstructured[], lookedUp: Iterable<string>): string {
   const forms = listForms(lookedUp);

@@ -14,7 +14,8 @@ export interface RenderFacts {
   /** The result of `recordHiddenSpans`. Earlier versions did not record it. */
   hiddenSpans?: string | undefined;
   /**
-   * The result of `recordLookupSpans`, if a chart has looked up a Secret. Older versions of Convoy did not record it.
+   * The positions of the rendered lines that contain a value from a Secret that the chart read with Helm's `lookup`.
+   * Unset if the chart read no Secret, or if an older Convoy made the Render.
    */
   lookupSpans?: string | undefined;
 }

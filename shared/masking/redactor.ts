@@ -29,8 +29,8 @@ interface RedactionContext {
   /** Returns texts whose words may be shown, such as the Release's spec or a chart's templates. */
   publicTexts?: (() => Iterable<string>) | undefined;
   /**
-   * Image references that may be shown whole. Other text keeps only the words that are known to be public, which would
-   * drop a tag such as `1.27.3`.
+   * Image references that redaction leaves intact. Redaction otherwise keeps only words that are known to be public, so
+   * it would hide a tag such as `1.27.3`.
    */
   publicImages?: readonly string[] | undefined;
 }

@@ -82,9 +82,9 @@ export function deploysCommits({ metadata, spec }: Release): boolean {
 }
 
 /**
- * Whether Convoy reports the outcome of commits for this Release although it has `observeOnly`. That is so if the
- * Release mirrors an application that Argo CD or Flux deploys, or if `convoy switch` has stopped that tool and Convoy
- * has not taken over.
+ * Whether this Release has `observeOnly`, but Convoy still reports the outcome of commits for it. There are two cases:
+ * - The Release mirrors an application that Argo CD or Flux deploys.
+ * - `convoy switch` has stopped that tool, and Convoy has not taken over yet.
  */
 export function awaitsOtherDeployer(release: Release): boolean {
   return isObservedApplication(release) || readDeployer(release).type === "Neither";

@@ -106,8 +106,8 @@ export class Changes {
   }
 
   /**
-   * Whether the Release or ReleaseSet was created after the commit was fetched, and the commit is not known to change
-   * its files or inputs. Its first rollout then includes the commit only because the commit was already on the branch.
+   * Whether the Release or ReleaseSet merely started at the commit, which did not change it. That is assumed if it was
+   * created after Convoy fetched the commit, and nothing shows that the commit changes its files or inputs.
    */
   isOnlyStartedAt(application: Application, age: number): boolean {
     const set = isSet(application) ? undefined : this.view.findSet(application);

@@ -44,13 +44,14 @@ export interface CommitQuery {
   /** Adds rows for the problems of the other applications. */
   hasWarnings?: boolean;
   /**
-   * Omits a Release or ReleaseSet that is listed only because it has not rendered the commit yet, and so might turn out
-   * to apply a ConfigMap or Secret from which another Release reads values.
+   * Omits the possible suppliers. A supplier applies a ConfigMap or Secret from which another Release reads values. A
+   * Release or ReleaseSet is a possible supplier if it has not rendered the commit yet, and so might still add that
+   * object.
    */
   omitsPossibleSuppliers?: boolean;
   /**
-   * Omits the applications that were created after the commit and that it does not change. `convoy wait` needs their
-   * results, and so must not omit them.
+   * Omits an application if it was created after the commit and the commit does not change it. `convoy wait` must not
+   * set this option, because it needs the results of those applications.
    */
   omitsLaterApplications?: boolean;
 }
@@ -143,9 +144,9 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
 }
 
 /**
- * Whether the commit has completed the ReleaseSet step that this Release belongs to, although the Release is still
- * checking that its new Pods stay up. The step has then already waited for those Pods, or for a shorter `soak` period
- * that replaces that wait, so the caller need not wait again.
+ * Whether the commit has passed this Release's ReleaseSet step, although the Release is still checking that its new
+ * Pods stay up. A step with a short `soak` period can end before that check does. The caller then need not wait for the
+ * Pods.
  */
 function hasPassedStep(scope: CommitScope, application: Application): boolean {
   if (isSet(application) || scope.age === undefined || !application.status?.history?.some((row) => row.isSettling)) {

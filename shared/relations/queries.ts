@@ -61,9 +61,8 @@ export async function readStandIn(
     isSet(application) ? undefined : application,
   );
   if (!query.result) return standIn;
-  // Load the set's Releases too if a revision with this commit has succeeded, failed or been replaced in some step. The
-  // set's status does not show why a step failed or was replaced before it finished, nor whether its clusters still run
-  // the commit. Only the Releases do.
+  // Also load the set's Releases if a revision with this commit has succeeded, failed or been replaced in some step.
+  // Only the Releases show why the step failed or was cut short, and whether its clusters still run the commit.
   const isOpen = (attempt: Attempt): boolean =>
     attempt.results.some((result) => result === "Replaced" || result === "Failed" || result === "Succeeded") &&
     findLastAge(branch!, attempt) <= age;

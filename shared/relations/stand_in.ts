@@ -31,9 +31,10 @@ export function findStandIn(changes: Changes, application: Application, age: num
   const read = changes.findReadAge(application);
   const parent = view.releases.get(getOwner(application)?.release ?? "");
   const heldBy = parent && awaitsParent(application, parent) ? changes.getLog(parent) : undefined;
-  // Whether a later commit takes the place of the requested one in the application's status. A commit does if it
-  // changes the application. It also does if the parent Release cannot render it and the application waits for that
-  // parent, because the application's conditions then describe the broken commit.
+  // Whether the later commit at position `one` of the branch hides the requested commit, so that the application's
+  // status describes the later commit instead. That happens in two cases:
+  // - The later commit changes the application.
+  // - The application waits for its parent Release, and the parent cannot render the later commit.
   const replaces = (one: number): boolean =>
     changes.withGuesses.isKnownToChange(application, one) ||
     (heldBy?.isAwaited(one) === true && heldBy.findError(one) !== undefined);

@@ -1,6 +1,6 @@
 /**
- * Finds the Releases and ReleaseSets that will read a commit's files, but do not yet, because the parent Release has
- * not applied their new manifests.
+ * Finds the Releases and ReleaseSets that will read a commit's files once their parent Release has applied their new
+ * manifests.
  * @module
  */
 import { getSourceRef, GROUP, type Release, type ReleaseSet } from "../api/mod.ts";
@@ -32,10 +32,12 @@ interface Reads {
 }
 
 /**
- * Returns the commit's result for `parent` if it has yet to apply the manifest of a child Release or ReleaseSet that
- * will read the commit's files. That happens if this commit or an earlier one adds the child, or changes its paths.
- * The parent records in `status.childReads` which files such a child will read. Until it has recorded that for this
- * commit or a later one, the result is `Waiting`.
+ * Returns the commit's result for `parent` if a child will read the commit's files, but `parent` has not applied that
+ * child's manifest yet. A child is a Release or ReleaseSet. For example, one commit adds a child for `apps/web`, and
+ * the next commit edits `apps/web` before `parent` has applied the first.
+ *
+ * The parent records in `status.childReads` which files each child will read. Until that record covers this commit, any
+ * pending change to a child's paths makes the result `Waiting`.
  */
 export async function findUnappliedChild(scope: CommitScope, parent: Release): Promise<CommitResult | undefined> {
   const { view, age } = scope;
@@ -80,8 +82,8 @@ export async function findUnappliedChild(scope: CommitScope, parent: Release): P
 }
 
 /**
- * Returns which files of the branch a Release or ReleaseSet with this manifest reads. Returns undefined only if it
- * reads none itself, and cannot apply other Releases that might.
+ * Returns the files of the branch that a Release or ReleaseSet with this manifest reads. Returns undefined if it reads
+ * no files and cannot apply other Releases, which might read some.
  */
 function describeReads(scope: CommitScope, manifest: Application): Reads | undefined {
   const { metadata, kind } = manifest;
@@ -111,8 +113,8 @@ function describeReads(scope: CommitScope, manifest: Application): Reads | undef
 }
 
 /**
- * Whether the Release names a GitRepository that does not exist. The parent may have yet to apply that GitRepository,
- * and it may follow the commit's branch.
+ * Whether the Release names a GitRepository that does not exist. Its parent Release may still create that GitRepository
+ * for the commit's branch, so the Release may come to read the commit.
  */
 function lacksRepository({ view }: CommitScope, release: Release): boolean {
   return release.spec.source.git !== undefined && !view.repositories.get(keyOf({ metadata: getSourceRef(release) }));

@@ -9,8 +9,8 @@ export { releaseName, setLabel, truncateName };
 export const SNAPSHOT_OWNER = "convoy.kumodo.io/of-release-set";
 
 /**
- * The value of the label `RELEASE_SET` on a snapshot that all ReleaseSets of its namespace may use. A snapshot is a
- * GitRepository that a ReleaseSet has created to pin one commit.
+ * A snapshot is a GitRepository that a ReleaseSet has created to pin one commit. If its `RELEASE_SET` label has this
+ * value, all ReleaseSets in its namespace may use it.
  */
 export const SHARED_LABEL = "";
 

@@ -41,8 +41,8 @@ export interface RoleOptions {
   /** Minimum interval between two health status writes for one Release. */
   healthWriteMs: number;
   /**
-   * How long Pods must stay up after a rollout has started them, or after a crash. Tests that run on the real clock
-   * shorten it.
+   * How long Pods must stay up after a rollout or a crash before the health loop counts them as stable. Tests that run
+   * on the real clock shorten it.
    * @default 30 seconds
    */
   podSettleMs?: number | undefined;
@@ -104,9 +104,9 @@ export interface Shard {
   /** The shard's Releases, and terminating Releases of other shards that a deletion may have to wait for. */
   readonly listedReleases: Informer<Release>;
   /**
-   * Returns all Clusters and the connections to them, including the Clusters that other replicas (shards) handle. This
-   * is for reading the objects of an Argo CD or Flux that runs on another cluster than the one it deploys to. The first
-   * call starts to cache all Clusters.
+   * Returns all Clusters and the connections to them, including the Clusters that other replicas (shards) handle.
+   * Argo CD or Flux can run on one cluster and deploy to another, so its objects may be on a cluster of another shard.
+   * The first call starts to cache all Clusters.
    */
   reachAllClusters(signal: AbortSignal): Promise<ClusterReach>;
 }

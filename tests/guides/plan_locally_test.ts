@@ -14,7 +14,7 @@ import { quote } from "./harness/shell.ts";
 const PAGE = "docs/guides/plan-locally.md";
 const WORKFLOW = ".github/workflows/plan.yaml";
 
-/** What each branch does to the Deployment, the exit code of its jobs, and a part of its report. */
+/** For each branch: its Deployment manifest, the expected exit code of the CI jobs, and a pattern for the report. */
 const CHANGES: Record<string, [string, number, RegExp]> = {
   valid: [deployment("web", "web:2.0"), 0, /web:1\.4.*2\.0/],
   broken: ["a: [", 1, /Rejected/],

@@ -76,7 +76,8 @@ Deno.test("guide: restore from a backup", async () => {
     await guide.system.until("api", (api) => hasCondition(api, "Applied", "False", "RestoreBlocked"), "a block");
   });
   guide.before("convoy check", () => Promise.all(["web", "api"].map((name) => guide.system.untilRolledOut(name))));
-  // The backup lacks the Release `shop`. Its cluster runs v1, and this commit puts v2 into Git.
+  // Add the Release `shop`, which the backup lacks. Its cluster runs v1 and Git has v2, so the guide's sync must
+  // upgrade it.
   guide.before("--rebuilt -A --dry-run", async () => {
     await repository.commit({ "shop/shop.yaml": manifest("shop", "v2") });
     await guide.sh("convoy sync gitrepo/apps --wait");

@@ -30,7 +30,10 @@ export interface SystemOptions {
   namespaceLimits?: object[];
   logger?: Logger;
   clock?: Clock;
-  /** Whether new Pods must stay up for the real 30 seconds before a wait succeeds, instead of `SHORT_SETTLE_MS`. */
+  /**
+   * If true, commands such as `convoy wait` succeed only after new Pods have stayed up for 30 seconds, as in
+   * production. Otherwise the Pods must stay up for only `SHORT_SETTLE_MS`.
+   */
   hasRealSettling?: boolean;
 }
 

@@ -295,8 +295,8 @@ const OBSERVED_APPLICATIONS: [conditions: Record<string, string>, degraded: numb
   [{ Applied: "False ClusterNotFound" }, 0, "Uncompared,Observed", "ClusterNotFound"],
   [{ InSync: "Unknown CheckFailed" }, 0, "Uncompared,Observed", "CheckFailed"],
   [{ ...CRASH, Applied: "False SourceFailed" }, 1, "Failing,Observed", "Degraded"],
-  // If Convoy cannot render, a degraded object does not make the Release `Failing`. The other tool may have deployed a
-  // commit that renames the objects, so Convoy may be looking at obsolete ones.
+  // If the render fails, a degraded object does not make the Release `Failing`. Argo CD or Flux may have deployed a
+  // commit that renames the objects, so the degraded object may be obsolete.
   [{ ...CRASH, ...UNRENDERED }, 0, "Uncompared,Observed", "RenderFailed"],
 ];
 

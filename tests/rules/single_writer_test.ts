@@ -43,11 +43,11 @@ const WRITERS: Record<string, readonly string[]> = {
     "controllers/release/prune/remove.ts",
     // When a Release prunes a ReleaseSet, it labels that set's Releases as its own, so that it can prune them too.
     "controllers/release/prune/removed_sets.ts",
-    // When a Release prunes a paused Release, it annotates that one instead of deleting it. The paused Release removes
-    // the annotation if its removal from Git is reverted.
+    // When a parent Release prunes a paused child Release, it annotates the child instead of deleting it. The child
+    // removes the annotation if its manifest returns to Git.
     "controllers/release/prune/postponed_deletion.ts",
-    // A Release that Convoy 0.5.0 created to follow an Argo CD or Flux repository moves private values from its own
-    // spec to a Secret.
+    // Convoy 0.5.0 stored possibly secret values in the spec of a root Release that follows an Argo CD or Flux
+    // repository. The controller moves them to a Secret, and removes them from the spec.
     "controllers/release/entry_value_migration.ts",
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",

@@ -9,9 +9,9 @@ import { walkSource } from "./source_files.ts";
 const VALUES =
   /^shared\/(api\/state\/(problems\/|(overview|deployer)\.ts|sets\/set_(approval|commands|fix)\.ts)|relations\/report\/commit_report\.ts)/;
 
-/** The rest of a command that has an interpolated name, up to a quote, a further command or the end of the line. */
+/** Matches a `convoy` command with an interpolated name. The match ends at a quote, the next command or a newline. */
 const COMMAND = /\bconvoy [a-z]+ (?:[a-z]+\/)?\$\{(?:(?!convoy )[^"\n])*/g;
-/** Matches the ways in which a command gets its namespace. `flag`, `flags`, `target` and `FIRST_RELEASE` include it. */
+/** Matches the expressions that add a namespace to a command, including variables that already hold one. */
 const NAMESPACE = /formatNamespaceFlag\(| -n \$|\$\{(flags?|target|FIRST_RELEASE)\}/;
 
 Deno.test("a suggested command that names an object also names its namespace", async () => {

@@ -10,8 +10,8 @@ import { applyObject } from "./deploy_steps.ts";
 import { allIn, waitForSet, waitForStates } from "./state.ts";
 
 /**
- * These Releases and the ReleaseSets below were rolled back from version 3 to 2, or to 1 if their name starts with
- * `twice`. Those whose name starts with `busy` got another commit afterward.
+ * The fixture rolls back each of `PINNED_RELEASES` and `PINNED_SETS` from version 3 to 2. It rolls back `twice` and
+ * `twice-set` again, to version 1. `busy` and `busy-set` get another commit after the rollback.
  */
 export const PINNED_RELEASES = ["quiet", "busy", "twice"];
 export const PINNED_SETS = ["quiet-set", "busy-set", "twice-set"];

@@ -19,7 +19,8 @@ import { applyObject } from "./deploy_steps.ts";
 import { allIn, waitForStates } from "./state.ts";
 
 /**
- * The repository URL in the Argo CD and Flux objects. It is not the test Git server's, whose port differs between runs.
+ * The repository URL in the Argo CD and Flux objects. It is a fixed placeholder, because the port of the test's Git
+ * server differs between runs.
  */
 const URL = "https://git.example.com/team/repository";
 const SOPS = { decryption: { provider: "sops" } };
@@ -105,9 +106,7 @@ function buildChart(folder: string, name: string, version: number): Record<strin
   };
 }
 
-/**
- * Returns the repository's files. Each application in `SWITCHED` gets `version` replicas of the image `app:VERSION`.
- */
+/** Returns the repository's files. With `version` 2, each application in `SWITCHED` runs two replicas of `app:2`. */
 export function switchedFiles(version: number): Record<string, string> {
   const settings = (name: string, data: object): object => ({
     apiVersion: "v1",
@@ -137,7 +136,7 @@ export function switchedFiles(version: number): Record<string, string> {
   };
 }
 
-/** Returns the arguments of `convoy` that create or refresh the Release that follows Argo CD or Flux. */
+/** Returns the arguments for `convoy bootstrap`, which creates or refreshes the root Release for Argo CD or Flux. */
 export function listBootstrapArguments(root: "argo" | "flux", url: string): string[] {
   const tool = root === "argo" ? "argocd" : root;
   return ["bootstrap", root, `--from=${tool}`, "--cluster=c1", `--git=${url}`, `--path=${root}`, "--copy-secrets"];

@@ -1,4 +1,4 @@
-/** Tests an upgrade from an earlier Convoy whose rollback and Git revert the cluster has rejected. */
+/** Tests an upgrade of Convoy after the cluster has rejected a rollback and a Git revert. */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { runConvoy } from "../harness/run_convoy.ts";

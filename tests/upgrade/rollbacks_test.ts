@@ -21,7 +21,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
       assert.equal(code, 0, `convoy ${line}: ${err}`);
       return err;
     };
-    // All four applications have rolled the second version back on c2.
+    // On c2, all four applications were rolled back from the second version to the first.
     const readPlacements = async (commit: string): Promise<string[]> => {
       const { out } = await runConvoy(convoy.ready.kubeconfig!, "status", "--revision", commit, "-o", "json");
       const { applications }: CommitReport = JSON.parse(out);

@@ -19,8 +19,8 @@ const DESIRED_STATES: Readonly<Record<string, string>> = { Suspend: "Suspended",
  * are idempotent. A Release with `spec.observeOnly` rejects every action.
  *
  * Two optional fields name a Render (a stored snapshot of rendered manifests). A mismatch fails the request with 409:
- * - `renderRef` must be the target of a Rollback. For the other actions, it must be the Render that the Release runs.
- * - `from` applies only to a Rollback. It must be the Render that the Release is pinned to or, without a pin, runs.
+ * - `renderRef` must be the target of a Rollback. For the other actions, it must be the running Render.
+ * - `from` applies only to a Rollback. It must be the pinned Render, or the running Render if there is no pin.
  */
 export const lifecycle: ActionHandler = {
   methods: ["POST"],

@@ -23,14 +23,14 @@ const RENDER_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 /**
  * Pins a Release to one Render (a stored snapshot of rendered manifests), so that it ignores changes of its source.
  *
- * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a Render that `status.renders` lists. With
- * `rollback: true`, it requests a rollback to that Render. The optional `from` is then a precondition: it must be the
- * Render that the Release is pinned to or, without a pin, runs.
+ * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a Render from `status.renders`. With `rollback:
+ * true`, it requests a rollback to that Render. The optional `from` is then a precondition. It must name the pinned
+ * Render, or the running Render if there is no pin.
  *
- * DELETE removes the pin, and takes these query parameters:
- * - `renderRef` is a precondition. It must be the Render that waits to be deployed or, if none waits, the running one.
- * - `revision` ends a rollback: the user declares that this revision or Render fixes the problem. If a different one
- *   waits to be deployed, the request fails with 409.
+ * DELETE removes the pin. The Release then deploys the pending Render (`status.next`). The query parameters are:
+ * - `renderRef` is a precondition. It must name the pending Render, or the running Render if none is pending.
+ * - `revision` declares that this revision or Render fixes the problem that caused a rollback. If a Render is pending,
+ *   `revision` must match it, or the request fails with 409.
  * - `reason` is recorded in the history.
  */
 export const pin: ActionHandler = {

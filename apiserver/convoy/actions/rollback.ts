@@ -25,13 +25,13 @@ import { invalidRequest } from "./body.ts";
 
 export interface RollbackRequest {
   /**
-   * The target of the rollback, which `status.renders` must list. By default, the Release returns to the last version
-   * that succeeded before the current one.
+   * The target of the rollback. It must be in `status.renders`. The default is the last Render that succeeded before
+   * the current one.
    */
   to?: { renderRef: string | undefined; revision: string | undefined };
-  /** If set, the request fails unless the Release is pinned to this Render or, without a pin, runs it. */
+  /** An optional precondition. It must name the pinned Render, or the running Render if there is no pin. */
   from: string | undefined;
-  /** If set, the request fails unless the target, whether it comes from `to` or the default, is this Render. */
+  /** An optional precondition. It must name the Render that the rollback will deploy. */
   expected?: string | undefined;
   id?: string | undefined;
   reason: string | undefined;
@@ -72,20 +72,20 @@ export function requestRollback(release: Release, request: RollbackRequest, { us
 export function isWell(release: Release, now: number): boolean {
   const { spec, status } = release;
   const { stored, freshness } = readReleaseState(release).conditions.Healthy;
-  // Count a parent Release (one that applies other Releases) as healthy while it is `Progressing`. If it cannot render
-  // a commit, the Releases that it applied wait for that commit, which makes it `Progressing` although nothing is
-  // broken.
+  // Count a parent Release (one that applies other Releases) as healthy while it is `Progressing`. When a parent cannot
+  // render a commit, its children wait for that commit. The parent then reports `Progressing`, although the running
+  // version has no problem.
   const isHealthy = stored?.status === "True" || (spec.hub !== undefined && stored?.reason === "Progressing");
   return isHealthy && freshness !== "OtherRender" && status?.history?.at(-1)?.result === "Succeeded" &&
     !status.remediation?.rollback && !activePin(release, now);
 }
 
 /**
- * Refuses to roll back a Release whose running version has no problem. Call it if the request names no target and the
- * newest change has not reached the cluster. The user then means to undo that newest change, but the rollback would
- * undo the good version that is still running.
+ * Refuses to roll back a Release whose running version has no problem. Call it only for a request without a target,
+ * when the newest change has not reached the cluster. The user wants to undo that change, but the rollback would undo
+ * the good version that is still running.
  * @param cause says why the newest change has not reached the cluster, for the error message
- * @throws StatusError 409 if the Release {@link isWell}
+ * @throws StatusError 409 if {@link isWell} returns true
  */
 export function requireFault(release: Release, cause: string, now: number): void {
   if (!isWell(release, now)) return;
@@ -112,8 +112,8 @@ function findNamedTarget(release: Release, to: NonNullable<RollbackRequest["to"]
   const { status = {} } = release;
   const isNamed = (row: RenderRow): boolean => row.renderRef === to.renderRef || row.revision === to.revision;
   const named = status.renders!.findLast(isNamed)!;
-  // If the request names the running revision, accept only the running Render as the target. One revision can have
-  // several Renders, for example with different values, and a repeated request must not select an older one each time.
+  // One revision can have several Renders, for example with different values. If the request names the running
+  // revision, accept only the running Render. Otherwise, each repeat of the request would go back one more Render.
   const target = listRollbackRenders(status)
     .findLast((row) => named === activeRender(status) ? row === named : isNamed(row));
   if (target) return target;

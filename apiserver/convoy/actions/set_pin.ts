@@ -35,10 +35,13 @@ const MAX_LISTED_REVISIONS = 5;
 /**
  * Pins the steps of a ReleaseSet to one revision, so that they ignore newer ones.
  *
- * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all steps, to a revision that
- * the set still stores. With `rollback: true`, the revision must be an earlier one that has succeeded in that step, and
- * each cluster returns to what it ran at that revision. A rollback without `revision` undoes the last change. The
- * optional `from` is a precondition: the comma-separated revisions that the steps run or are pinned to.
+ * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, or all steps if `step` is unset. The set
+ * must still store the revision.
+ *
+ * With `rollback: true`, each cluster returns to what it ran at that revision. A step can return only to a revision
+ * that has already succeeded in that step. A rollback without `revision` undoes the last change. The optional `from` is
+ * a precondition. It must list the steps' current revisions, separated by commas. For a pinned step, that is the pinned
+ * revision.
  *
  * DELETE removes pins, and takes these query parameters:
  * - `step` selects the step to unpin. By default, all steps are unpinned.

@@ -69,9 +69,9 @@ export async function checkDefaultRollback(
   }
   if (action !== "lifecycle" || body["action"] !== "Rollback" || equalJson(object["spec"], old["spec"])) return;
   const release = old as unknown as Release;
-  // Refuse to roll back a healthy Release if the newest change never reached it, because either the Release that
-  // applies it or its ReleaseSet got stuck. Skip the check of the ReleaseSet if the request has `renderRef`: the user
-  // then knows which version the rollback deploys.
+  // Refuse to roll back a healthy Release if the newest change never reached it. The change can be stuck in the parent
+  // Release, which applies this Release's manifest, or in the ReleaseSet. Skip the ReleaseSet check if the request has
+  // `renderRef`, because the user then knows which version the rollback deploys.
   const cause = await hasUnrenderedManifest(deps, release)
     ? UNRENDERED_MANIFEST
     : !body["renderRef"] && await describeMissedChange(deps, release);
@@ -79,10 +79,10 @@ export async function checkDefaultRollback(
 }
 
 /**
- * Returns whether the parent of `child`, which is the Release that applies its manifest, has failed to fetch or render
- * a commit that may change that manifest. If parent and child read the same repository, this is true only while the
- * child reports that it waits for the parent. If they read different repositories, the commit's effect on the child is
- * unknown, so any such failure of the parent gives true.
+ * Whether the parent of `child` has failed to fetch or render a commit that may change the child's manifest. The parent
+ * is the Release that applies this manifest.
+ * - If both read the same repository, a failure counts only while the child reports that it waits for the parent.
+ * - If they read different repositories, every failure counts, because the commit's effect on the child is unknown.
  */
 async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application): Promise<boolean> {
   const owner = getOwner(child)?.release;
@@ -96,8 +96,8 @@ async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application
 }
 
 /**
- * Returns why the newest change of the Release's ReleaseSet has not reached the Release, for example because it failed
- * in staging. Returns undefined if no change is stuck, or if the revision that the Release's own step runs has failed.
+ * Returns why the ReleaseSet's newest change has not reached this Release, for example because it failed in staging.
+ * Returns undefined if no change is stuck, or if the Release's own step runs a failed revision.
  */
 async function describeMissedChange(deps: FreezeDeps, release: Release): Promise<string | undefined> {
   const { namespace, labels } = release.metadata;
@@ -146,8 +146,9 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
   const cause = change ? describeChange(set, change) : await describeUnreadInputs(deps, set);
   const rollback = planRollback(set, only, now);
   if (!cause || typeof rollback === "string" || steps.some((step) => hasFailed(set, step))) return;
-  // Allow the request in two cases in which it undoes no good version: it repeats an unfinished rollback, or the change
-  // failed in one of these steps and Convoy has already rolled back the affected clusters automatically.
+  // Allow the request in these two cases, because it then undoes no good version:
+  // - It repeats an unfinished rollback.
+  // - The change failed in one of these steps, and Convoy has already rolled back the affected clusters automatically.
   if (listActivePins(set, now).some((pin) => steps.includes(pin.step) && isUnfinishedRollback(set, pin))) return;
   if (change?.cause === "Failed" && steps.includes(change.step) && rollback.returned.length > 0) return;
 
@@ -193,9 +194,9 @@ function hasFailed(set: ReleaseSet, step: number): boolean {
 }
 
 /**
- * Returns a copy of the set in which `failure` and `unproven` (deployed, but not passed yet) are cleared for each step
- * that runs the revision that last passed there. A rollback that is planned from the copy therefore targets the
- * revision before the running one, instead of undoing a change that the clusters no longer run.
+ * Returns a copy of the set that forgets changes that were already undone. If a step runs its `passedRevision`, the
+ * copy clears the step's `failure` and `unproven` (deployed, but not passed yet). Planning a rollback from the copy
+ * therefore selects the revision before the running one.
  */
 function omitUndoneContent(set: ReleaseSet): ReleaseSet {
   const records = set.status!.records!.map((record) =>

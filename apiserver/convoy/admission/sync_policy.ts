@@ -1,6 +1,6 @@
 /**
- * With `syncPolicy: Manual`, a sync request approves the pending change. This module keeps a request that the
- * controller has not processed yet from also approving changes that were made after the request.
+ * Ensures that a sync request does not approve later changes. With `syncPolicy: Manual`, a sync request approves the
+ * pending change, but the Release can be edited before the controller processes the request.
  * @module
  */
 import {
@@ -16,9 +16,10 @@ import type { AdmissionRequest } from "../../generic/mod.ts";
 import { SET_MANAGER } from "./sets/set_member.ts";
 
 /**
- * Marks the Release's existing sync request as approving nothing if this write turns on manual sync, or edits
- * `spec.source` or `spec.render`. Otherwise the request would deploy a change that its author never saw. This can
- * happen because a request may stay unprocessed for a long time, for example while the cluster does not answer.
+ * Keeps an unprocessed sync request from deploying a change that its author never saw. A request can wait for a long
+ * time, for example while the cluster does not answer. The request loses its approval in two cases:
+ * - This write turns on manual sync.
+ * - This write edits `spec.source` or `spec.render`, and the request does not name a specific Render.
  */
 export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject, { fieldManager }: AdmissionRequest): void {
   const release = object as unknown as Release;
@@ -27,8 +28,7 @@ export function limitEarlierSyncRequest(object: JsonObject, old: JsonObject, { f
   const request = before.metadata.annotations?.[SYNC_REQUESTED_AT];
   if (spec?.syncPolicy !== "Manual" || !request || annotations?.[SYNC_REQUESTED_AT] !== request) return;
   const approval = findNewApproval(before);
-  // Do not count a write by the Release or ReleaseSet that manages this Release as an edit. Such a write delivers the
-  // spec from the very commit that the user wants to sync.
+  // Ignore edits by the parent Release or ReleaseSet. Such an edit comes from the commit that the user wants to sync.
   const isEdited = fieldManager !== APPLY_MANAGER && fieldManager !== SET_MANAGER &&
     !equalJson([spec.source, spec.render ?? {}], [before.spec.source, before.spec.render ?? {}]);
   const approvesEdit = isEdited && approval && !isRenderName(approval.target ?? "");

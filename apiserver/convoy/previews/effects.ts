@@ -22,7 +22,10 @@ import { managedEntries, type ManagedEntry } from "../../../shared/status/invent
 import type { RollbackPreview } from "../renders/rollback.ts";
 import type { PreviewContext } from "./context.ts";
 
-/** The most Releases that a preview examines. Each costs a few reads, and all warnings share 4,096 characters. */
+/**
+ * The maximum number of Releases that a preview examines. Each Release costs a few reads, and the warnings of one
+ * response are limited to 4,096 characters in total.
+ */
 const MAX_EXAMINED = 50;
 const MAX_OBJECTS = 10;
 /** The maximum number of names in a warning that lists an action's targets, such as the workloads of a restart. */
@@ -102,8 +105,8 @@ export async function warnAboutDrift(ctx: PreviewContext, releases: readonly Rel
 }
 
 /**
- * Adds a warning that lists the workloads that a restart affects or, for a sync with `prune: "confirm"`, the objects
- * that the sync deletes.
+ * Warns about the objects that the action affects. For a restart, the warning lists the restarted workloads. For a sync
+ * with `prune: "confirm"`, it lists the objects that the sync deletes.
  */
 export async function warnAboutSubjects(ctx: PreviewContext, release: Release): Promise<void> {
   const { action, warn } = ctx;

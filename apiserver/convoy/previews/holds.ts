@@ -79,8 +79,8 @@ export function describeInactive(
   if (hold) return describe(hold, "that is resolved");
   const state = getRestoreState(release);
   const { reason } = findCondition(status?.conditions, "Applied") ?? {};
-  // Warn about a Release that was restored from a backup, until its first rollout can run. Unlike other blocked
-  // Releases, it has no earlier manifests that it could apply in the meantime.
+  // A Release that was restored from a backup cannot change the cluster until its first rollout can run, so warn until
+  // then. Other blocked Releases can still apply their earlier manifests, but a restored Release has none.
   if (!state || (state.checked && (reason === "Progressing" || reason === "Applied"))) return undefined;
   return describe(
     "was restored from a backup",
@@ -104,8 +104,8 @@ export async function listHolds(
   const { metadata, spec, status = {} } = release;
   const { renderRef } = row;
   const isNew = renderRef !== activeRender(status)?.renderRef;
-  // Read the Releases that this one may wait for (its `dependsOn`, and those with a lower `clusterWave`) only if a
-  // rollout may be about to start. Reading them is expensive, and they cannot delay a rollout that has started.
+  // A rollout waits for the Releases in `dependsOn` and for Releases with a lower `clusterWave`, but only before it
+  // starts. Reading those Releases is expensive, so read them only if a rollout may be about to start.
   const mayWait = ctx.action === "resume" || (isNew && !spec.pin) ||
     (ctx.isDryRun && (spec.dependsOn?.length ?? 0) > 0);
   const read = (): ReturnType<typeof readSurroundings> =>

@@ -122,7 +122,8 @@ async function handleAction(
   if (failure instanceof Error && !(failure instanceof StatusError)) {
     logger.error("Cannot preview an action", failure, { resource, namespace, name });
   }
-  // Hide the error's text: after a read with the server's permissions, it may name what the user may not read.
+  // Hide the error's text. Some reads use the server's permissions, so it could reveal objects that the user may not
+  // read.
   const cause = typeof failure === "string" ? failure : "the server could not read some of the required objects";
   if (failure) warnings.push(`this preview is incomplete, because ${cause}`);
   if (warnings.length > 0) response.headers["warning"] = warningHeader(warnings);

@@ -133,8 +133,8 @@ function* listSyncWarnings(release: Release, revision: string): Generator<string
 }
 
 /**
- * Whether a requested rollback has yet to start. It reads `status.pin` instead of `spec.pin` so that it also works for
- * the preview of an unpin, where `spec.pin` has already been removed.
+ * Whether a rollback was requested but has not started. The check reads `status.pin`, because `spec.pin` is already
+ * removed in the preview of an unpin.
  */
 function awaitsRollback({ spec: { lifecycle }, status = {} }: Release): boolean {
   if (lifecycle?.action !== "Rollback") return false;
@@ -143,8 +143,8 @@ function awaitsRollback({ spec: { lifecycle }, status = {} }: Release): boolean 
 }
 
 /**
- * Returns the rendered version that the Release would run after the action, and warns about everything that would delay
- * it. For a sync or an unpause of a pinned Release, it also warns about what keeps the newer version waiting.
+ * Returns the rendered version that the Release would run after the action, and warns about anything that would delay
+ * it. If the action syncs or unpauses a pinned Release, a warning also says why the newer version is not deployed.
  */
 async function selectRender(
   ctx: PreviewContext,
@@ -155,8 +155,8 @@ async function selectRender(
   const warn = (text: string): void => ctx.warn(`release "${name}": ${text}`);
   const { reason = "", message } = findCondition(status.conditions, "Applied") ?? {};
   const pin = activePin(release, ctx.now);
-  // Warn that the newest revision failed to fetch or render only in a dry run, or if no fetch is pending. A pending
-  // fetch, which this request may have triggered, can still find a newer revision that works.
+  // If the newest revision failed to fetch or render, warn about it. Skip the warning while a fetch is pending, because
+  // that fetch may find a newer revision that works. A dry run triggers no fetch, so it always warns.
   const isFinal = ctx.isDryRun || pendingFetchRequest(release) === undefined;
   if (isFinal && !pin && UNRENDERED.includes(reason)) {
     warn(`the newest revision cannot be deployed: ${reason}: ${message}`);
@@ -169,8 +169,8 @@ async function selectRender(
   if (!row) return ctx.isDryRun ? void warn("nothing has been rendered yet, so there is no preview") : undefined;
   const explain = async (row: RenderRow, isFromSource: boolean): Promise<Blocked[]> => {
     const holds = await listHolds(ctx, release, cluster, row, isFromSource);
-    // Report the reasons Suspended and Retired only for a new version that waits to be deployed (`status.next`). For
-    // any other version, they would repeat the warnings that the Release applies nothing.
+    // Report the reasons Suspended and Retired only for the pending version (`status.next`). For other versions they
+    // add nothing, because an earlier warning already says that the Release is suspended or retired.
     const shown = row === next ? holds : holds.filter(({ reason }) => reason !== "Suspended" && reason !== "Retired");
     for (const { reason, message } of shown) {
       if (isFinal || reason !== "WaitingForSync") warn(`revision ${row.revision} would keep waiting: ${message}`);
@@ -185,8 +185,8 @@ async function selectRender(
   // If the rollout waits only for other Releases, preview it as if it started now, because that wait can end at any
   // time.
   const follows = pinned !== undefined || holds.every(({ reason }) => reasonHas(reason, "waitsForReleases"));
-  // Warn if the version still has changes that were rolled back, even if the user has declared it to be the fix. To get
-  // that answer from `isRolledBack`, remove the annotation that records the declaration.
+  // Warn if the version still contains changes that were rolled back, even if the user has declared it to be the fix.
+  // The annotation `FIX_CONFIRMED` holds that declaration, so check a copy of the Release without the annotation.
   const { [FIX_CONFIRMED]: _, ...annotations } = release.metadata.annotations ?? {};
   const isReturn = row.renderRef !== active?.renderRef &&
     (isRolledBack({ ...release, metadata: { ...release.metadata, annotations } }, row.renderRef) ||

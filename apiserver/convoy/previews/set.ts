@@ -139,12 +139,13 @@ export async function previewSetAction(ctx: PreviewContext, set: ReleaseSet, sna
       : `the next opens at ${new Date(opensAt).toISOString()}`;
     warn(`${describeStep(set, step)} waits for a window, and ${when}`);
   }
-  // Consider only the Releases for which the set has announced a next revision. The others are up to date.
+  // The set annotates each Release that waits for a revision. Skip the Releases without that annotation, because they
+  // are up to date.
   const outdated = members?.filter(readAwaitedRevision);
   const free = warnAboutMembers(ctx, set, steps, outdated, clusters, false);
   if (!ctx.isDryRun || action === "sync" || action === "unpin") return;
   const changing = selectMembers(set, steps, outdated);
-  // Add diffs only for an unpause. The user who approves a revision is shown its changes separately.
+  // Add diffs only for an unpause. For an approval, `convoy approve` reads the diffs with separate requests.
   if (action === "unpause") {
     await addMemberRollouts(ctx, changing, (one) => readAwaitedRevision(one)?.preview?.renderRef);
   }
@@ -199,8 +200,8 @@ async function previewPins(
   if (unfinished.length > 0) {
     warn("the last rollback has not finished, so this one repeats it. To go further back, name the revision");
   } else if (isRollback && equalJson(before.spec.pins, set.spec.pins)) {
-    // The concurrent read of `before` came too late and already has this request's pins. A rollback that is computed
-    // from it would go one revision too far back.
+    // `before` was read concurrently with the action, and it already contains this request's pins. Computing the
+    // rollback from it would go one revision too far back.
     return warn("this preview is incomplete, because the set could not be read before the rollback");
   }
   const rollback = isRollback && planRollback(before, step, ctx.now, revision);

@@ -67,9 +67,9 @@ export function* listRollbackExceptions(set: ReleaseSet, { exceptions, returned 
 }
 
 /**
- * Returns the warnings for an unpin. For the steps that were rolled back, they say whether a revision will be deployed
- * again. That is the revision in the query parameter `revision`, which the user declares to fix the problem. Without
- * the parameter, it is the newest revision.
+ * Returns the warnings for an unpin. If a step was rolled back, they say whether the next revision deploys the
+ * rolled-back changes again. The user can name a fix in the query parameter `revision`. Without it, the warnings are
+ * about the newest revision.
  */
 export function listUnpinWarnings(
   { query, now }: PreviewContext,

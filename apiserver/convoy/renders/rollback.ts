@@ -43,13 +43,16 @@ export interface RollbackPreview {
   /** The name of the Render object with the manifests to return to. It is unset if that object is no longer stored. */
   renderRef?: string | undefined;
   /**
-   * The Secrets whose values differ between the two versions: those among the rendered manifests, and those that the
+   * The Secrets whose values differ between the two versions. The list covers rendered Secrets, and Secrets that the
    * Release's spec references, for example for Helm values.
    */
   secrets: string[];
   /** The Secret keys that keep their live values because the chart reads them from the cluster, each as `name (keys)`. */
   keptSecrets?: string[];
-  /** The workloads whose ConfigMaps or Secrets the rollback reverts without restarting their Pods, as `Kind/name`. */
+  /**
+   * The workloads that are not restarted, although the rollback reverts their ConfigMaps or Secrets. Each is written as
+   * `Kind/name`.
+   */
   unrestarted?: string[];
 }
 
@@ -121,15 +124,15 @@ async function describeReturn(
   );
   const written = [...selectManagedObjects(to.objects), ...hooks.map(({ object }) => object)]
     .filter((object) => !findSkipMarker(object, object));
-  // A Secret key that the earlier version reads from the cluster keeps its live value. The exception is a key for which
-  // the running version has a different value, because the rollback reverts that value.
+  // The chart of the target version may have read a Secret key from the cluster. The rollback keeps that key's live
+  // value, unless the running version sets the key to a value that differs from the target version's.
   const stays = (value: ClusterValue): boolean =>
     [undefined, readValue(to.objects, value)].includes(readValue(from.objects, value));
   const whole = to.clusterValues?.filter((value) => !value.spans && stays(value)) ?? [];
   const keptSecrets = [...Map.groupBy(whole, ({ secret }) => secret.split("/")[1])]
     .map(([name, values]) => `${name} (${values.map(({ key }) => key).join(", ")})`);
-  // Do not list a workload that Convoy is set to restart when its ConfigMaps or Secrets change. The rollback restarts
-  // it even if the Pod templates of both versions lack the `config-digest` annotation that usually causes the restart.
+  // Omit the workloads that Convoy restarts whenever their ConfigMaps or Secrets change. The rollback restarts them
+  // too, even if neither version has the `config-digest` annotation in the Pod template.
   const unrestarted = explainUnreadConfig(
     from.objects,
     to.objects,
@@ -144,7 +147,7 @@ async function describeReturn(
 }
 
 /**
- * Returns a preview for each Release of the set that a rollback, or a pin to an older revision, changes.
+ * Previews a rollback of the set, or a pin to an older revision. Returns one preview for each Release that changes.
  * @param step the step to roll back or pin. By default, all steps
  * @param revision the revision to return to. By default, each cluster returns to what it ran before
  * @param options.members the Releases of the set, if the caller has already read them

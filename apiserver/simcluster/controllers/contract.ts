@@ -38,8 +38,8 @@ export interface Rollout {
   /** The pods that have exited or were deleted since then, by name. A deleted one is down once it has been recreated. */
   disrupted?: Map<string, "Deleted" | "Down">;
   /**
-   * Whether the workload's status is computed from its Pods instead of from `readyAt`. This is the case from the time
-   * that one of its Pods is on a lost node until all its Pods are updated and ready again.
+   * Whether the workload's status is computed from its Pods instead of from `readyAt`. It becomes true when one of the
+   * Pods is on a lost node. It becomes false again when all Pods are updated and ready.
    */
   countsPods?: boolean;
 }

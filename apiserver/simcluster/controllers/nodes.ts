@@ -1,6 +1,6 @@
 /**
- * Simulates the loss of a node, which a user starts by setting its Ready condition to Unknown. Its Pods lose their readiness
- * and cannot terminate. They are not evicted, as if they tolerated all taints.
+ * Simulates the loss of a node. To trigger it, set the node's Ready condition to Unknown. The node's Pods then become
+ * unready and cannot terminate. The simulator does not evict them, as if they tolerated all taints.
  * @module
  */
 import { getField, getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
@@ -52,8 +52,8 @@ export async function followNode(pod: JsonObject, ctx: SimContext): Promise<bool
 
 /**
  * Rolls out a workload that has Pods on a lost node. Replaces as many outdated Pods as `maxUnavailable` allows, and
- * returns the numbers of ready and updated Pods. Returns undefined if no Pod has been on a lost node since all Pods
- * were last updated and ready. The caller then derives the status from the simulated delays, as usual.
+ * returns the numbers of ready and updated Pods. Returns undefined if the workload is not affected by a lost node, or
+ * has fully recovered. The caller then derives the status from the simulated delays, as usual.
  */
 export async function rollAroundLostPods(
   owner: JsonObject,
@@ -68,7 +68,7 @@ export async function rollAroundLostPods(
   const isUpdated = (pod: JsonObject) => getField(pod, "metadata", "labels", "controller-revision-hash") === revision;
   const ready = pods.filter((pod) => hasCondition(pod, "True") && !isOnLostNode(pod, ctx));
   const spare = Math.max(0, maxUnavailable - (desired - ready.length));
-  // A DaemonSet replaces outdated Pods that are not ready. Other workloads replace only ready Pods.
+  // A simulated DaemonSet also replaces outdated Pods that are not ready. A simulated StatefulSet does not.
   const unready = owner["kind"] === "DaemonSet" ? pods.filter((pod) => !ready.includes(pod)) : [];
   const replaced = [
     ...unready.filter((pod) => !isUpdated(pod)),

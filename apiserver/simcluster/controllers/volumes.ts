@@ -10,8 +10,8 @@ const PV_PROTECTION = "kubernetes.io/pv-protection";
 const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
 
 /**
- * Binds a claim when `delays.bind` has passed since its creation or, with WaitForFirstConsumer, since its first Pod
- * appeared. A bound claim is resized immediately.
+ * Binds a claim after the delay `delays.bind`. The delay starts when the claim is created. With WaitForFirstConsumer,
+ * it starts when the claim's first Pod appears. A bound claim is resized immediately.
  */
 export const claims: SimController = {
   resource: RESOURCES.PersistentVolumeClaim,

@@ -47,7 +47,10 @@ const MIN_COMPACT_REVISIONS = 100;
 /** Covers the revisions that clients saw between a backup and the loss of the store. */
 const RAISE_MARGIN = 1_000_000;
 
-/** Stores objects in a SQLite file that one process has locked. Only SQLite's 2 MiB page cache and {@link Summaries} are held in memory. */
+/**
+ * Stores objects in a SQLite file, which one process locks for itself. The store keeps only SQLite's 2 MiB page cache
+ * and the {@link Summaries} in memory.
+ */
 export class SqliteStorage implements Storage {
   readonly #sql: SqliteStatements;
   readonly #hub = new WatchHub();

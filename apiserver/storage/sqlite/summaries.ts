@@ -16,7 +16,10 @@ const PREFIX = `/${GROUP}/${RELEASES.plural}/`;
 /** The size limit of the cache, in characters. It holds the summaries of about 30,000 Releases. */
 const MAX_SIZE = 8 * 2 ** 20;
 
-/** Returns a stored object's JSON by calling `decode`, or its cached summary if the list does not need the object. */
+/**
+ * Returns an object's summary if it is cached for this revision and the list does not need the full object. Otherwise,
+ * it calls `decode` and returns the object's JSON.
+ */
 export type ValueReader = (key: string, revision: number, decode: () => string) => string;
 
 export class Summaries {

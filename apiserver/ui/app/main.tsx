@@ -22,8 +22,8 @@ takeTokenFromLink();
 addEventListener("hashchange", takeTokenFromLink);
 if (location.pathname === CALLBACK_PATH) {
   const returnTo = findReturnAddress();
-  // Skip the OIDC code exchange if the user is already signed in and no new sign-in has started. That happens when the
-  // Back button returns to the callback URL.
+  // The Back button can return a signed-in user to the callback URL. Skip the OIDC code exchange in that case, unless a
+  // new sign-in has started.
   if (isSigningIn() || !currentSession()) {
     await finishOidcSignIn().then(signIn, (error) => signOut(`Cannot sign in: ${describeOidcError(error)}`));
   }

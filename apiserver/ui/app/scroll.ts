@@ -1,4 +1,8 @@
-/** Restores the scroll positions of a page after Back or a reload. The browser cannot, because lists load later. @module */
+/**
+ * Restores a page's scroll positions after Back or a reload. The browser's own restoration fails, because it runs
+ * before the lists have loaded their rows.
+ * @module
+ */
 
 /** The left and top scroll offsets of the `main` element and of each list, keyed by the list's label. */
 type Positions = Record<string, [left: number, top: number]>;

@@ -88,8 +88,8 @@ interface SendOptions {
   dryRun?: boolean | undefined;
   overrideFreeze?: string | undefined;
   /**
-   * The value of `--output`. If it is `name`, the command describes a dry run in words instead of printing the object.
-   * For that description, the request asks the server to add the predicted changes (`preview`) to its response.
+   * The value of `--output`. If it is `name`, the CLI describes the result of a dry run instead of printing the object.
+   * To write that description, the CLI asks the server for the predicted changes (`preview`).
    */
   output?: string;
 }

@@ -256,8 +256,8 @@ async function describeChanges(
 }
 
 /**
- * Formats the table that describes an approval or a skip. Its rows show the step, the revision, the earlier commits or
- * revisions that are deployed along with it, the revision that it replaces, and the step's clusters.
+ * Formats the table that describes an approval or a skip. It shows the step, its clusters, the new revision and the
+ * replaced revision. It also lists the earlier commits or revisions that the new revision includes.
  */
 function listDetails(
   set: ReleaseSet,

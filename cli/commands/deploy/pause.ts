@@ -114,8 +114,8 @@ async function runUnpause(args: string[], options: Options, io: CommandIo): Prom
   const { freeze: endsFreeze, dryRun, wait } = options;
   const wasFrozen = new Set<string>();
   /**
-   * The keys of the selected Releases that were deleted while paused. Unpausing would uninstall them, so the command
-   * refuses unless the user names them.
+   * The keys of the selected Releases that were deleted while paused. Unpausing would uninstall them. The command
+   * therefore unpauses them only by name, never through a selector.
    */
   let deleted = new Set<string>();
   const findFreeze = (object: Pausable | undefined): ReturnType<typeof readFreeze> =>

@@ -21,8 +21,8 @@ import { diff } from "../inspect/diff.ts";
 const REPEAT = "If more Releases report WaitingForSync later, run this command again";
 
 /**
- * Prints what each Release that waits for this approval would change, and asks for confirmation. The approval names the
- * Render (the snapshot of manifests) that was printed, so it does not extend to a commit that arrives later.
+ * Finds the Releases that wait for this approval, prints their changes, and asks for confirmation. Each approval names
+ * the printed Render (a snapshot of manifests), so it does not cover a commit that arrives later.
  * @throws UsageError, Error
  */
 export async function syncRebuilt(

@@ -148,8 +148,8 @@ export async function printUnpausePreview(api: ApiConnection, planned: Pausable,
 }
 
 /**
- * Describes what would happen to a Release once its Cluster is unpaused or unfrozen. It runs the same checks as the
- * controller to find out whether something else would still block the rollout.
+ * Describes what would happen to a Release once its Cluster is unpaused or unfrozen. The rollout may stay blocked for
+ * another reason, so this function runs the same checks as the controller.
  * @param cluster the Cluster as it would be once it is unpaused or unfrozen
  */
 async function describePending(api: ApiConnection, stored: Release, cluster: Cluster): Promise<string | undefined> {

@@ -122,8 +122,8 @@ export function addWait(program: Command, io: CommandIo): void {
 }
 
 /**
- * For a Release that follows an Argo CD or Flux repository, says whether that tool still deploys the applications that
- * have not been switched to Convoy.
+ * Says whether Argo CD or Flux still deploys the applications of the given Release. That Release follows an Argo CD or
+ * Flux repository, and has one child Release for each application in it.
  */
 async function describeObserved({ client }: ApiConnection, { metadata, spec }: Release): Promise<string> {
   const tool = TOOL_NAMES[spec.render.convert!.tool];

@@ -157,7 +157,7 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
     });
 }
 
-/** Computes the result of `convoy diff` for one Release. `options` selects the old and the new side of the diff. */
+/** Computes the result of `convoy diff` for one Release. `options` selects the two versions to compare. */
 export async function diff(
   convoy: ApiConnection,
   name: string,

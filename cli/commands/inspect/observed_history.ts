@@ -1,6 +1,6 @@
 /**
- * Lists the commits that have changed the rendered manifests of an application that Argo CD or Flux deploys, and that
- * Convoy only compares with the cluster.
+ * Lists the commits that have changed the rendered manifests of an observed application. Argo CD or Flux deploys such
+ * an application, and Convoy only compares it with the cluster.
  * @module
  */
 import { listAttempts } from "../../../shared/api/history/mod.ts";
@@ -17,8 +17,8 @@ export type ObservedChange = NonNullable<NonNullable<ReleaseStatus["next"]>["cha
 };
 
 /**
- * Returns the changes, oldest first. The state in which Convoy first saw the application counts as a change too, and is
- * attributed to the commit at which Convoy began to observe it.
+ * Returns the changes, oldest first. The start of the observation counts as a change too. Its entry shows the commit at
+ * which Convoy first saw the application.
  */
 export async function listObservedChanges(client: KubeClient, release: Release): Promise<ObservedChange[]> {
   const attempts = listAttempts(release).filter(({ results }) => results[0] === "Observed").slice(-MAX_CHANGES);

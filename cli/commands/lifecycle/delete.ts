@@ -181,8 +181,8 @@ async function findReleaseObstacle(client: KubeClient, plan: UninstallPlan): Pro
     return `ReleaseSet ${set.metadata.name} manages it, and would create it again. Remove its cluster or item from the set. ` +
       `If the set no longer selects the Release, remove its label ${RELEASE_SET}`;
   }
-  // Deleting a paused or frozen Release is refused. A deletion cannot be withdrawn, so it would uninstall the
-  // application later, whenever the pause or the freeze ends.
+  // Refuse to delete a paused or frozen Release. A deletion cannot be withdrawn, so the application would be
+  // uninstalled later, when the pause or the freeze ends.
   if (plan.isPaused) {
     return `it is paused. To uninstall it, first run "convoy unpause ${name} -n ${namespace}". To keep its objects, ` +
       `run "kubectl delete releases.${GROUP} ${name} -n ${namespace} --cascade=orphan"`;

@@ -16,9 +16,9 @@ export async function resolvePinTarget(
   const release = await client.raw<Release>({ method: "GET", path });
   const { status = {} } = release;
   const ref = await resolveRenderCommit(client, release.metadata, text);
-  // Only a Render (a snapshot of manifests) in `status.renders` can be pinned, and not the one that waits to be
-  // deployed (`status.next`). Both can have the same revision, if only an image or a value has changed. So if a Render
-  // in `status.renders` matches, hide `status.next` from `findRender`.
+  // Only a Render in `status.renders` can be pinned. The pending Render (`status.next`) can have the same revision as
+  // such a Render, for example if only a Helm value has changed. So if a Render in `status.renders` matches `ref`, hide
+  // the pending one to keep `findRender` from returning it.
   const isRetained = status.renders?.some(({ revision }) => matchesRevision(revision, ref));
   const { renderRef, revision, valuesRevision, images } = findRender(
     isRetained ? { ...release, status: { ...status, next: undefined } } : release,

@@ -303,8 +303,8 @@ async function findHold(
 }
 
 /**
- * Returns a message if a pinned revision cannot reach one of its Clusters, because that Cluster is paused or is still
- * frozen at the deadline.
+ * Returns a message if a paused or frozen Cluster blocks a pinned revision. It ignores a freeze that ends before
+ * `deadline`, the time at which the command stops waiting.
  */
 async function findClusterHold(
   client: KubeClient,

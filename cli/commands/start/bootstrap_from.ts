@@ -160,8 +160,8 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   const kept = isToolGone && existing && path === storedPath && await readStoredObjects(client, existing);
   if (kept) live = { ...live, objects: [...kept, ...live.objects] };
   const entries = new EntryPoints({ ...request, path }, live);
-  // Do not warn about unreadable Secrets if the credentials are those of a read-only Cluster, which may never read
-  // Secrets. `describeReadOnly` explains the consequences later in the output.
+  // Skip the warning about unreadable Secrets when the command uses a read-only Cluster's credentials. They cannot read
+  // Secrets by design, and `describeReadOnly` explains the consequences later in the output.
   warnAboutUnreadable([...live.unreadable.keys()].filter((name) => !lacksSecrets || !/^Secret\b/.test(name)), io);
   const hasSubmodules = tool === argocd;
   const source = await planSource(api, {
@@ -236,11 +236,12 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
 }
 
 /**
- * Returns the Argo CD or Flux objects, such as the top Application, that an earlier `convoy bootstrap` has copied into
- * the Release's `spec.render.convert.objects`. The values that `splitSettings` moved to a Secret are filled in again.
- * After a finished migration, Argo CD or Flux may be uninstalled, so this can be the only copy of those objects.
+ * Returns the Argo CD or Flux objects, such as the top Application, that the Release stores in
+ * `spec.render.convert.objects`. The stored objects have placeholders for possible credentials. This function replaces
+ * the placeholders with the values from the Release's Secret. After a migration, the Release may have the only copy of
+ * these objects.
  *
- * Returns undefined if the migration is not finished, or if no value was moved to the Secret.
+ * Returns undefined if the migration is not finished, or if the objects have no placeholders.
  */
 async function readStoredObjects(client: KubeClient, { metadata, spec }: Release): Promise<JsonObject[] | undefined> {
   const settings = spec.render.convert!;
@@ -323,9 +324,9 @@ async function splitSettings(
   await using stack = new AsyncDisposableStack();
   const { switched = [], finished, computed, plugins: stored } = existing?.spec.render.convert ?? {};
   if (stored || plugins) found = { ...found, plugins: { ...stored, ...plugins } };
-  // Once Convoy deploys applications, a value may move to the Secret only if that changes no application. A template
-  // that tests the value would see the placeholder, and could stop generating an application, which Convoy would then
-  // uninstall.
+  // If Convoy already deploys applications, a value that affects them must stay in the Release instead of moving to the
+  // Secret. Otherwise, a template that tests the value would see a placeholder and might stop generating an
+  // application. Convoy would then uninstall that application.
   const isDeploying = switched.length > 0 || finished !== undefined;
   const { settings, values, readable, lacking = [] } = await extractEntryValues(found, live.objects, async () => {
     const files = checkout ?? await cloneRepository(stack, remote, found.revisions.find((name) => name !== "HEAD"));
@@ -341,7 +342,8 @@ async function splitSettings(
       `warning: ${problem}. Their values are treated as sensitive, and are stored in a Secret. If an application is missing or differs from the cluster, run this command in a checkout`,
     );
   }, isDeploying);
-  // Send an empty list, because a merge patch without the field would keep its old entries.
+  // If the existing Release has `computed` entries and the new settings have none, send an empty list. A merge patch
+  // without the field would keep the old entries.
   if (computed) settings.computed ??= [];
   for (const place of readable) {
     io.printError(
@@ -415,8 +417,8 @@ async function exportObjects(request: Request, options: FromOptions, io: Command
   if (!branch) throw new UsageError("Cannot export without the name of the branch to follow: pass --branch NAME");
   const url = git ?? (secret ? removeCredentials(remote) : toTokenUrl(remote));
   const [, name] = deriveSourceNames(url, branch);
-  // The last argument says whether the revision `HEAD` in an Argo CD or Flux object means `branch`. Assume that it does
-  // if the repository's default branch (`head`) is unknown, as it is without a checkout.
+  // The last argument says whether the revision `HEAD` in an Argo CD or Flux object means `branch`. Without a checkout,
+  // the repository's default branch (`head`) is unknown, so assume that it is `branch`.
   const found = entries.buildSettings(url, branch, branch === (head ?? branch));
   const { settings, secret: values } = await splitSettings(found, live, request, namespace, io);
   if (values) {

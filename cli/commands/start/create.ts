@@ -115,8 +115,8 @@ function describeRelease(
         source: parseReference(sourceName ?? options.source!),
       }) as unknown as Release,
     describeDifferences(existing, release) {
-      // Give `render.helm.keepGenerated` the same value on both sides, so that it never counts as a difference. This
-      // command set the field in Convoy 0.5.0, so a Release from that version would otherwise always differ.
+      // Ignore `render.helm.keepGenerated` by giving it the same value in both specs. In Convoy 0.5.0, `convoy create`
+      // wrote this field, so a Release from that version would otherwise always differ.
       const [wanted, found] = [release, existing].map(({ spec }) =>
         releaseSpec.parse({ ...spec, render: { ...spec.render, helm: { ...spec.render.helm, keepGenerated: true } } })
       );

@@ -16,8 +16,8 @@ import { openSubmodule } from "./open_clone.ts";
 import { type GitEntry, SUBMODULE, SYMLINK } from "./working_changes.ts";
 
 /**
- * Matches a path with a segment that is empty, `.`, `..` or `.git`. Git does not check it out, but a commit can contain
- * it.
+ * Matches a path with a segment that is empty, `.`, `..` or `.git`. A commit can contain such a path, but Git refuses
+ * to check it out.
  */
 const UNSAFE_PATH = /(^|\/)(\.{0,2}|\.git)(\/|$)/i;
 
@@ -66,7 +66,8 @@ export class CloneFiles implements AsyncDisposable {
         continue;
       }
       if (read) this.#elsewhere.set(id, read);
-      // No render depends on whether a file is executable. The size is unknown until the blob is read.
+      // Record every regular file as non-executable, because no render depends on that bit. Use the size 0, because the
+      // real size is unknown until the blob is read.
       entries.push(
         mode === SYMLINK
           ? { path, mode, sha256: id, size: 0, link: Buffer.from(await this.read(id)).toString() }

@@ -1,4 +1,8 @@
-/** Finds the commit with which a working tree is compared. Each error names the command that repairs the clone. @module */
+/**
+ * Finds the base commit, which a local plan compares with the working tree. If the clone lacks a commit or a branch,
+ * the error tells the user what to run or pass.
+ * @module
+ */
 import type { Checkout } from "../../plan/checkout.ts";
 
 export interface Comparison {
@@ -55,9 +59,9 @@ export async function findBase(git: Checkout, named: string | undefined): Promis
       : `Correct it, or run "${fetch}"${isBareName ? ` and, for a branch, pass "--base ${remote}/${ref}"` : ""}`;
     throw new Error(`Cannot find --base ${JSON.stringify(ref)}: the clone has no such commit. ${fix}`);
   }
-  // Compare with the merge base instead of `tip`. Otherwise newer commits on the branch would look like changes that
-  // the working tree reverts. A shallow clone may lack the merge base. There, fall back to `tip` if it is a parent of
-  // HEAD, or if the user has named it by its hash.
+  // Compare with the merge base instead of the branch's latest commit (`tip`). Otherwise the working tree would seem to
+  // revert the branch's newer commits. A shallow clone may lack the merge base. Then use `tip`, but only if `tip` is a
+  // parent of HEAD or the user has passed its hash to `--base`.
   const isExact = parents.includes(tip) || (/^[0-9a-f]{7,}$/.test(ref) && tip.startsWith(ref));
   const baseCommit = await git.read("merge-base", tip, headCommit).catch(() => isShallow && isExact ? tip : undefined);
   git.signal.throwIfAborted();

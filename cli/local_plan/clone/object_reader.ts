@@ -17,7 +17,10 @@ export class ObjectReader implements AsyncDisposable {
 
   constructor(readonly git: Checkout) {}
 
-  /** Returns the content of a blob, only its size if it is too large, or undefined if the clone lacks it. */
+  /**
+   * Returns the content of a blob. If the blob is too large, returns its size instead. Returns undefined if the clone
+   * lacks the blob.
+   */
   read(id: string): Promise<Buffer | number | undefined> {
     const result = this.#last.then(async () => {
       const { child, output } = this.#batch ??= this.#start();

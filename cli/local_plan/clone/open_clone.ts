@@ -12,7 +12,7 @@ import { Checkout } from "../../plan/checkout.ts";
 
 export interface Clone {
   git: Checkout;
-  /** The filters that the user has configured, such as `lfs` and `git-crypt`. They are turned off. */
+  /** The names of the Git filters that the user has configured, such as `lfs`. `git` runs with them turned off. */
   filters: ReadonlySet<string>;
   /** The remote from which a partial clone gets its missing files. */
   promisor: string | undefined;
@@ -58,15 +58,15 @@ export async function openClone(folder: string, signal: AbortSignal): Promise<Cl
  */
 export function openSubmodule({ root, signal, env }: Checkout, path: string): Checkout | undefined {
   const folder = join(root, path);
-  // A symlink may have replaced the submodule.
+  // Refuse a symlink at the submodule's path, because it could point to another repository.
   if (!existsSync(join(folder, ".git")) || resolve(realpathSync(folder)) !== folder) return undefined;
   return new Checkout(folder, signal, { ...env, GIT_DIR: join(folder, ".git") });
 }
 
 /**
- * Returns the nearest folder at or above `folder` that contains `.git`. Git's own search is unsafe, because it would
- * accept a bare repository that someone has committed, and use its configuration. A commit cannot supply a `.git`,
- * because Git never checks one out.
+ * Returns the nearest folder at or above `folder` that contains `.git`. Git's own search is unsafe: it also accepts a
+ * folder with the layout of a bare repository. A pull request could add such a folder, and Git would then use the
+ * configuration in it. A pull request cannot add a `.git`, because Git never checks one out.
  */
 function findRoot(folder: string): string {
   for (let at = resolve(unlessThrown(Error, () => realpathSync(folder)) ?? "/");; at = dirname(at)) {
@@ -77,7 +77,7 @@ function findRoot(folder: string): string {
   }
 }
 
-/** Returns the folders of the PATH in which the repository cannot have put a program. */
+/** Returns the absolute PATH folders that are outside the clone, so that the repository cannot supply a program. */
 function listTrustedFolders(root: string): string[] {
   return (process.env["PATH"] ?? "").split(delimiter).filter((folder) => {
     const real = isAbsolute(folder) && (unlessThrown(Error, () => realpathSync(folder)) ?? folder);

@@ -109,8 +109,8 @@ async function readFiles(clone: Clone, objects: ObjectReader, files: Candidate[]
     const filter = filters.get(file.path);
     if (filter !== undefined) {
       // Treat a file with a Git filter, such as git-crypt, as unchanged if its modification time and size match the
-      // index. Git itself may list it as modified: if the file was written at the same time as the index, Git compares
-      // the content, which differs from the stored blob because `openClone` has turned the filters off.
+      // index. Git itself may report a false change: if a file is as new as the index, Git compares its content with
+      // the stored blob. `openClone` has turned the filters off, so Git would compare plaintext with ciphertext.
       const isUntouched = stamps!.get(file.path) === `${Math.floor(mtimeMs)} ${size}`;
       entries.push(isUntouched ? file : await readFilteredFile(git, file, filter, commit));
     } else if (size > defaultLimits.fileBytes && !file.id) {
@@ -168,7 +168,7 @@ async function readFilters({ git, filters }: Clone, files: readonly Candidate[])
   return new Map(rows.filter(([, , name]) => filters.has(name!)).map(([, path, name]) => [path!, name!]));
 }
 
-/** Returns the time in milliseconds and the size that each file had when Git last read or wrote it. */
+/** Maps each path in Git's index to `MTIME SIZE`, as the index records them. The time is in milliseconds. */
 async function readIndexStamps(git: Checkout): Promise<Map<string, string>> {
   const text = await git.read("ls-files", "-z", "--debug");
   const rows = text.matchAll(/([^\0]+)\0.*\n +mtime: (\d+):(\d+)\n.*\n.*\n +size: (\d+).*\n?/g);
@@ -182,9 +182,9 @@ function withContent(file: Candidate, data: Uint8Array, anyId: string): GitEntry
 }
 
 /**
- * Returns an entry whose `read` throws, for a file that `git add` would convert in a way that Convoy cannot reproduce.
- * The file on disk is not used instead, because it may be plaintext that Git would store encrypted. The plan continues,
- * and reports the applications that read the file as not checked.
+ * Returns an entry whose `read` throws. It is used when Convoy cannot reproduce how `git add` would convert a file. The
+ * file on disk is no substitute, because it may be plaintext that Git would encrypt. The plan continues. If an
+ * application reads the file, the plan reports that application as not checked.
  */
 function withoutContent(file: Candidate, id: string, cause: string): GitEntry {
   const message = `Cannot read the modified file "${file.path}": ${cause}. Run "git add ${quoteForShell(file.path)}"`;

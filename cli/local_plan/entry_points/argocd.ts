@@ -29,7 +29,7 @@ const TEMPLATE_NAME = /^kind: Application\w*\s+metadata:\n(?:[ {].*\n)*? {2}name
 interface Start {
   /** The path of the entry point: a file, an overlay's folder, a chart's folder or a chart's values file. */
   path: string;
-  /** The paths of the files and charts with Argo CD objects that the entry point applies directly. */
+  /** The paths of the files and charts that the entry point applies directly. Only those with Argo CD objects count. */
   nodes: string[];
   /**
    * The `spec.source` of an Application that renders the entry point. Convoy generates this Application to simulate the
@@ -37,8 +37,8 @@ interface Start {
    */
   source?: JsonObject;
   /**
-   * The objects to start from. If they are set, no Application is generated. They come from `--with`, or are an
-   * Application in Git whose source includes the entry point itself.
+   * The objects from which the search for applications starts. They come from `--with`, or from Git if an Application
+   * there deploys the entry point itself. If this field is set, Convoy generates no Application.
    */
   objects?: JsonObject[];
   /** For a chart, the namespace of its Helm release. */
@@ -48,14 +48,12 @@ interface Start {
 interface Side extends Start {
   /** The paths that the entry point applies, directly or through its Applications. Its own path is included. */
   reached: Set<string>;
-  /**
-   * The objects in `objects`, and the Argo CD objects in the `reached` files as Git has them, without any rendering.
-   */
+  /** The Argo CD objects in the `reached` files, read from Git without rendering. It also includes `objects`. */
   written: JsonObject[];
   /**
    * Identifies the Applications and ApplicationSets in the `reached` paths, with keys such as `Application web`. A
-   * chart or an unparsable file also adds its path as a key. Two entry points that share a key are taken to belong to
-   * different clusters, because one Argo CD cannot have the same Application twice.
+   * chart or an unparsable file also adds its path as a key. One Argo CD cannot have an Application twice, so Convoy
+   * assigns two entry points that share a key to different clusters.
    */
   keys: Set<string>;
 }
@@ -63,10 +61,11 @@ interface Side extends Start {
 type Pair = { path: string } & Partial<Sides<Side>>;
 
 /**
- * Finds the entry points of Argo CD, and returns one `Installation` for each cluster that has some.
+ * Finds the entry points of Argo CD, and groups them into one `Installation` per cluster.
  * @param given the objects in the files passed to `--with`, which are not in Git
- * @param mentioned the paths that the change edits or that are passed to `--entry`. An overlay that `isOptional` would
- * exclude is kept if it contains one of them
+ * @param mentioned the changed paths and the values of `--entry`. The search normally skips an overlay that only
+ * patches another overlay and deploys no other applications. It keeps such an overlay if the overlay contains one of
+ * these paths
  */
 export function findArgoCd(
   repositories: Sides<Repository>,
@@ -122,9 +121,9 @@ export function findArgoCd(
 }
 
 /**
- * Finds the entry points of the base commit and of the working tree, and pairs those with the same path. A path that an
- * entry point reached at the base commit never counts as a new entry point. For example, if the change drops `web.yaml`
- * from an app of apps, that file is not assumed to be applied by hand from now on.
+ * Finds the entry points of the base commit and of the working tree, and pairs them by path. If an entry point deployed
+ * a path at the base commit, that path never counts as a new entry point. For example, when the change drops `web.yaml`
+ * from an app of apps, the plan does not assume that someone now applies `web.yaml` by hand.
  */
 function pairStarts(graphs: Sides<ArgoGraph>, given: readonly Start[], isWanted: (overlay: string) => boolean): Pair[] {
   const [base, merged] = SIDES.map((side) => selectOutermost(graphs[side], given, isWanted)) as [Side[], Side[]];
@@ -142,9 +141,10 @@ function pairStarts(graphs: Sides<ArgoGraph>, given: readonly Start[], isWanted:
     const isEmptied = !files.has(path) && graphs.base.files.has(path) && !repository.texts.get(path)?.isBroken;
     if (base && !merged && repository.has(path) && !isEmptied && !adopted.has(path)) pair.merged = base;
   }
-  // Handle the entry points that are not valid YAML in the working tree. If the change breaks one that starts from
-  // existing objects, keep the base commit's objects. Drop one that contains `{{` and is new or was already invalid: it
-  // is a template, which nobody can apply as it is.
+  // Handle the entry points that are invalid YAML in the working tree:
+  // - If the file was valid at the base commit and had `objects`, keep using that version.
+  // - If the file is new or was already invalid, and contains `{{`, drop it. It is a template, so nobody applies it
+  //   directly.
   const isBroken = (side: Side | undefined, graph: ArgoGraph): boolean => !!graph.files.get(side?.path ?? "")?.isBroken;
   for (const pair of pairs.values()) {
     const [before, after] = SIDES.map((side) => graphs[side].files.get(pair.path));
@@ -204,10 +204,10 @@ function describe(graph: ArgoGraph, start: Start): Side {
 }
 
 /**
- * Whether an overlay is only a variant of another one, and so usually not an entry point. A variant has a single
- * resource with the same folder name, such as `argo/dev` for `options/mesh/dev`, and adds nothing but patches. These
- * must not target Applications, ApplicationSets, AppProjects, Secrets or ConfigMaps, so both overlays deploy the same
- * applications.
+ * Whether an overlay is only a variant of another overlay, and so usually not an entry point. A variant lists a single
+ * resource, and both folders have the same name. For example, `options/mesh/dev` lists only `argo/dev`. A variant adds
+ * only patches, and none of them targets an Application, ApplicationSet, AppProject, Secret or ConfigMap. Both overlays
+ * therefore deploy the same applications.
  */
 function isOptional({ repository }: ArgoGraph, overlay: string): boolean {
   const { apiVersion: _version, kind: _kind, resources, patches, ...rest } =
@@ -232,9 +232,10 @@ function isUnlisted(graph: ArgoGraph, { path, reached, keys }: Side): boolean {
 }
 
 /**
- * Whether a chart only selects the environment of another chart. Its Application names a values file with a template
- * expression, such as `values-{{ .Values.env }}.yaml`, and it deploys a chart that has a values file for each
- * environment. It has no such files itself, so the choice is made outside Git.
+ * Whether a chart only selects the environment of another chart. Such a chart meets three conditions:
+ * - it has no per-environment values files, so the environment is chosen outside Git
+ * - its Application names a values file with a template expression, such as `values-{{ .Values.env }}.yaml`
+ * - it deploys another chart, which has per-environment values files
  */
 function selectsEnvironment(graph: ArgoGraph, chart: string): boolean {
   return graph.listEnvironments(chart).length === 0 &&
@@ -266,8 +267,9 @@ function listEnvironments(graph: ArgoGraph, chart: Side): Side[] {
 }
 
 /**
- * Handles an entry point that Argo CD manages itself, such as a folder with an Application whose source is that same
- * folder. Sets `objects` to that Application, so that none has to be generated. Returns other entry points unchanged.
+ * Handles an entry point that deploys itself, such as a folder with an Application whose source is that folder. Returns
+ * a copy with that Application in `objects`, so that Convoy need not generate one. Returns `side` unchanged if it has
+ * no such Application, or already has `objects`.
  */
 function preferOwn(graph: ArgoGraph, side: Side): Side {
   const own = side.written.find((object) =>
@@ -277,10 +279,10 @@ function preferOwn(graph: ArgoGraph, side: Side): Side {
 }
 
 /**
- * Groups entry points by cluster, and returns the groups by name. Entry points that deploy an Application with the same
- * name get separate clusters, named after the words in which their paths differ: `envs/dev/root.yaml` and
- * `envs/prod/root.yaml` give `dev` and `prod`. Any other entry point joins the cluster whose name is in its path, or
- * else the cluster `argocd`.
+ * Groups entry points by cluster, and returns the groups by name. If two entry points deploy an Application with the
+ * same name, they get separate clusters. The differing words of their paths become the cluster names:
+ * `envs/dev/root.yaml` and `envs/prod/root.yaml` give `dev` and `prod`. Any other entry point joins the cluster that
+ * its path mentions, or else the cluster `argocd`.
  */
 function groupByCluster(pairs: readonly Pair[]): Map<string, Pair[]> {
   const holders = new Map<string, Pair[]>();

@@ -22,14 +22,14 @@ const ACTION = /\{\{.*?\}\}/g;
 const GIT_URL = /\.git$|^(git@|ssh:)|^https:\/\/(www\.)?(github|gitlab|bitbucket|codeberg)\.\w+\/[^/]+\/|\/_git\//;
 
 /**
- * A graph of what deploys what. A node is the path of a file with Argo CD's objects, or of a chart whose templates have
- * some.
+ * A graph of which Argo CD manifests deploy which others. Each node is the path of a file or chart that contains Argo
+ * CD objects.
  */
 export class ArgoGraph {
   readonly files = new Map<string, TextFile>();
   /** The templates with Applications, by the folder of their chart. */
   readonly charts = new Map<string, TextFile[]>();
-  /** The nodes that each kustomization includes. */
+  /** The nodes that each kustomization includes, by the kustomization's folder. */
   readonly overlays = new Map<string, string[]>();
   readonly #children = new Map<string, string[]>();
 
@@ -129,8 +129,9 @@ export class ArgoGraph {
 
   /**
    * Returns the folders that the `path` of an Application's source can mean. A template expression is a wildcard, so
-   * `apps/{{name}}` matches each subfolder of `apps` that has Argo CD objects. An expression at the start, as in
-   * `{{path}}/prod`, is instead replaced with each result of `listPrefixes`.
+   * `apps/{{name}}` matches each subfolder of `apps` that has Argo CD objects.
+   * @param listPrefixes returns the possible values of an expression at the start of `path`, as in `{{path}}/prod`.
+   * Only these values match there. An example is the folders that an ApplicationSet's generators list
    */
   #match(path: string, listPrefixes: () => string[]): string[] {
     const glob = path.replace(ACTION, "*");

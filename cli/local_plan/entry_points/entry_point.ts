@@ -6,7 +6,10 @@ import type { Use } from "../../follow/entry.ts";
 export const SIDES = ["base", "merged"] as const;
 export type Sides<T> = Record<typeof SIDES[number], T>;
 
-/** Something that a person or a script applies to a cluster, and from which Argo CD or Flux finds the rest. */
+/**
+ * Manifests that a person or a script applies to a cluster, such as an app of apps. Argo CD or Flux then finds the
+ * other applications through them.
+ */
 export interface EntryPoint {
   /** The files and folders that define the entry point. Messages name the first one. */
   paths: string[];
@@ -39,12 +42,13 @@ export interface Installation {
   name: string;
   entryPoints: EntryPoint[];
   /**
-   * The Applications that Convoy has generated to render the entry points and the files that only configure Argo CD.
+   * The Applications that Convoy has generated. Each renders either an entry point or files that only configure Argo
+   * CD.
    */
   appliers?: Omit<Applier, "cluster">[];
   /**
-   * The supporting objects, such as Argo CD's cluster Secrets and Flux's sources. They are needed to convert the
-   * applications to Releases, so they are used whichever entry points `--entry` selects.
+   * The supporting objects, such as Argo CD's cluster Secrets and Flux's sources. Convoy needs them to convert the
+   * applications to Releases, so `--entry` never filters them out.
    */
   settings: Partial<Sides<JsonObject[]>>;
   /** The URL, path and revision of each Git source that the installation's objects read. */
@@ -55,10 +59,13 @@ export interface Installation {
 
 /** The repository URL in the objects that a local plan generates. It always means the clone, and is never contacted. */
 export const CLONE_URL = "https://clone.invalid/repository";
-/** The branch in the objects that a local plan generates. It always means the base commit or the working tree. */
+/**
+ * The branch in the objects that a local plan generates. It stands for the version being rendered: the base commit or
+ * the working tree.
+ */
 export const CLONE_BRANCH = "convoy-local-plan";
 
-/** Returns the words of a path that tell it from the others, such as `prod` for `envs/prod/root.yaml`. */
+/** Returns the words that distinguish a path from the others, such as `prod` for `envs/prod/root.yaml`. */
 export function listDistinctWords(path: string, others: readonly string[]): string[] {
   const split = (text: string): string[] => text.replace(/\.(ya?ml|json)$/, "").toLowerCase().match(/[a-z0-9]+/g) ?? [];
   const all = others.map(split);

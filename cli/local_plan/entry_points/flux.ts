@@ -24,7 +24,9 @@ const SYNC = /\bsync"?:\s/;
 const SHARED = /(^|\/)(bases?|common|shared|templates?|_[^/]*)(\/|$)/;
 
 interface Start {
-  /** The file that declares the entry point. If no file does and the entry point is a guess, it equals `folder`. */
+  /**
+   * The file that declares the entry point. If the entry point was only guessed from a folder, this equals `folder`.
+   */
   origin: string;
   folder: string;
   /**
@@ -52,13 +54,13 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
     const same = merged.find(({ folder }) => folder === start.folder) ??
       merged.find(({ origin, folder }) => origin === start.origin && !base.some((one) => one.folder === folder));
     added.delete(same!);
-    // If the working tree still has the folder but the entry point is no longer recognized, keep the base commit's
-    // version. Breaking a file in Git does not remove Flux from its cluster.
+    // If the entry point is no longer recognized but its folder still exists, reuse the base commit's entry point for
+    // the working tree. Breaking a file in Git does not remove Flux from its cluster.
     return { base: start, merged: same ?? (sides.merged.has(start.folder) ? start : undefined) };
   });
-  // Ignore a new entry point that is only guessed from a folder, if another entry point applied files in that folder at
-  // the base commit. When the change breaks or removes an entry point, the folders that it applied are no longer
-  // referenced, and would otherwise look like new clusters.
+  // Add the new entry points. A broken or removed entry point leaves unreferenced folders, which look like new
+  // clusters. So skip an entry point that was only guessed from a folder, if Flux applied files in that folder at the
+  // base commit.
   const known = base.flatMap((start) => [...listReached(sides.base, start)]);
   for (const start of added) {
     if (start.origin !== start.folder || !known.some((path) => contains(start.folder, path))) {
@@ -72,9 +74,9 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
   return pairs.map((pair): Installation => {
     const [side, start] = pair.base ? ["base" as const, pair.base] : ["merged" as const, pair.merged!];
     const own = [...external, ...start.objects];
-    // `listOutsideSources` assumes that a referenced source exists on the cluster if no entry point applies it. Make
-    // that assumption for the base commit, unless the entry point is new. A source that the change removes or misspells
-    // is then reported as missing, instead of being assumed to exist.
+    // Find the Flux sources that no entry point applies, and assume that they exist on the cluster. Search the base
+    // commit, unless the entry point is new. A search of the working tree could make up a source that the change
+    // removes or misspells, and the plan would not report it as missing.
     const sources = listOutsideSources(sides[side], start, own, pairs.flatMap((other) => other[side] ?? []));
     const applied = listObjects(sides.merged, listReached(sides.merged, pair.merged ?? start), isGitUser);
     const [sync] = flux.listDeployers(own).find(({ object }) => object === start.objects[0])?.uses ?? [];
@@ -95,8 +97,8 @@ export async function findFlux(sides: Sides<Repository>, given: readonly InputOb
 }
 
 /**
- * Returns the entry points among the objects in the files passed to `--with`. Consecutive Kustomizations form one entry
- * point. A Kustomization that repeats a name in that entry point begins a new one, for another cluster.
+ * Returns the entry points that the `--with` files define. Consecutive Kustomizations belong to one entry point. When a
+ * name repeats, a new entry point begins, because one cluster cannot have the same Kustomization twice.
  */
 async function listGivenStarts(repository: Repository, given: readonly InputObject[]): Promise<Start[]> {
   const starts: Start[] = [];
@@ -133,8 +135,8 @@ async function listStarts(repository: Repository, given: readonly Start[]): Prom
   const isActive = createActivityTest([...declared.map(({ origin }) => origin), ...files.map(({ path }) => path)]);
   declared.filter((start) => isCertain(start) && isActive(start.origin)).forEach(add);
 
-  // Guess further cluster folders from the Flux manifests that no entry point reaches so far. A cluster's first
-  // Kustomization need not be in Git, because a tool such as Terraform may create it.
+  // Guess more cluster folders from the Flux manifests that the known entry points do not reach. A cluster's first
+  // Kustomization may be missing from Git, because a tool such as Terraform can create it.
   const reached = new Set(starts.flatMap((start) => [...listReached(repository, start)]));
   const rest = manifests.filter(({ path }) => !reached.has(path));
   const isOutside = (folder: string): boolean =>
@@ -177,15 +179,17 @@ async function listStarts(repository: Repository, given: readonly Start[]): Prom
 }
 
 /**
- * Returns the entry points that a file declares. A Kustomization is one if it is named `flux-system`, as by
- * `flux bootstrap`, or if the folder in its `spec.path` includes the file that defines the Kustomization.
+ * Returns the entry points that a file declares. A Kustomization is an entry point in two cases:
+ * - it is named `flux-system`, which is the name that `flux bootstrap` uses
+ * - it applies itself, because its `spec.path` includes this file
+ * A Kustomization with `spec.kubeConfig` deploys to another cluster, so it never counts.
  */
 function listBootstraps(repository: Repository, file: TextFile): Start[] {
   return file.objects.filter(isKustomization).flatMap((object) => {
     const folder = readFolder(object);
     const source = getString(object, "spec", "sourceRef", "name");
-    // A `spec.path` of `./` exists in every repository, so it does not show that the Kustomization reads this one. Such
-    // a Kustomization counts as applying its own file only if its source is named flux-system.
+    // If `spec.path` is `./`, the Kustomization counts as applying itself only if its source is named flux-system.
+    // Every repository has that path, so the Kustomization could be reading another repository.
     const appliesItself = (): boolean =>
       (folder !== "" || source === FLUX_NAMESPACE) && listApplied(repository, folder).includes(file.path);
     const isFirst = getNamespacedName(object).name === FLUX_NAMESPACE || appliesItself();
@@ -198,9 +202,7 @@ function listBootstraps(repository: Repository, file: TextFile): Start[] {
   });
 }
 
-/**
- * Returns the entry points that a FluxInstance declares, or the values of the Helm chart that creates a FluxInstance.
- */
+/** Returns the entry points that FluxInstances declare. It also reads the Helm values that create a FluxInstance. */
 async function listSyncs(repository: Repository): Promise<Start[]> {
   const starts: Start[] = [];
   for (const file of repository.search(SYNC, /FluxInstance|\binstance"?:/)) {
@@ -228,8 +230,8 @@ function isArtifact({ objects: [first] }: Start): boolean {
 /**
  * Finds the folder in Git for an entry point that reads an OCI artifact, which is often built from a subfolder. For
  * example, if the Kustomization's path `clusters/prod` exists only as `deploy/clusters/prod`, `prefix` becomes
- * `deploy`. If several subfolders match, the least nested one is used, as when Convoy converts the Kustomization to a
- * Release.
+ * `deploy`. If several subfolders match, the function picks the least nested one. The conversion of a Kustomization to
+ * a Release follows this rule too.
  */
 function withPrefix(repository: Repository, start: Start): Start {
   if (!isArtifact(start) || repository.has(start.folder)) return start;
@@ -240,9 +242,9 @@ function withPrefix(repository: Repository, start: Start): Start {
 }
 
 /**
- * Whether the folder that an entry point applies belongs to this repository. If the folder is missing, the entry point
- * usually reads another repository, so the result is false. The exception is an entry point in the gotk-sync.yaml of
- * `flux bootstrap`, for which the plan should report the missing folder as an error.
+ * Whether the entry point's folder belongs to this repository. A missing folder usually means that the entry point
+ * reads another repository, so the result is false. But if `flux bootstrap` wrote the entry point to gotk-sync.yaml,
+ * the result is true, so that the plan reports the missing folder as an error.
  */
 function hasFolder(repository: Repository, { origin, folder }: Start): boolean {
   return repository.has(folder) ||
@@ -296,7 +298,8 @@ function listReached(repository: Repository, { objects, prefix = "" }: Start): S
         // created on another cluster, and are reconciled by the Flux there.
         const isRemote = getField(object, "spec", "kubeConfig") &&
           listObjects(repository, listApplied(repository, locate(object)), isGitUser).some(isKustomization);
-        // Do not follow a path that is the root folder, because the Kustomization may read any other repository.
+        // Do not follow `spec.path: ./`. Every repository has that path, so the Kustomization may read another
+        // repository. Following it would mark all files of this repository as reached.
         if (isKustomization(object) && !isRemote && readFolder(object) !== "") folders.add(locate(object));
         for (const { from } of getItems(object, "spec", "artifacts").flatMap((one) => getItems(one, "copy"))) {
           folders.add(toSourcePath(String(from).replace(/^@[^/]*|\*.*/g, "")));
@@ -308,10 +311,10 @@ function listReached(repository: Repository, { objects, prefix = "" }: Start): S
 }
 
 /**
- * Returns the Flux sources that no entry point applies, but that are assumed to be on the cluster:
- * - each source that is defined exactly once in the files that no entry point reaches
- * - each GitRepository that a Kustomization references but that is not defined, if the Kustomization's path exists in
- *   the clone. A GitRepository that points to the clone is generated for it
+ * Returns the Flux sources that are assumed to be on the cluster although no entry point applies them:
+ * - A source in a file outside the entry points' reach. It must be defined exactly once in such files.
+ * - A GitRepository that a Kustomization references but Git does not define. If the clone has the Kustomization's path,
+ *   the function generates this GitRepository and points it to the clone.
  */
 function listOutsideSources(
   repository: Repository,

@@ -10,13 +10,15 @@ const PINNED = /^[0-9a-f]{7,64}$|^refs\/|[*^~<>= {$]|\d+\.\d+/;
 const USUAL_BRANCHES = ["main", "master"];
 
 /**
- * Returns the repository URLs in the objects of Argo CD or Flux that refer to this clone. A URL does if it is that of a
- * Git remote, or the one from which Flux was bootstrapped.
- * In a fork or a mirror, the objects still name the original repository. So a URL also qualifies if the clone has at
- * least half of the paths that the objects read from that URL. Because an unrelated repository can have the same paths,
- * the URL must then also meet one of these conditions:
- * - no URL has matched by the first rule, and the clone has more paths of this URL than of any other
- * - it ends in the same repository name as a remote or an accepted URL
+ * Returns the repository URLs in the Argo CD or Flux objects that refer to this clone. A URL qualifies if it matches a
+ * Git remote, or if Flux was bootstrapped from it.
+ *
+ * In a fork or a mirror, the objects still name the original repository. So the function also looks at the paths that
+ * the objects read from each URL. If the clone has at least half of them, the URL qualifies in two more cases:
+ * - no URL matches a remote or Flux's bootstrap URL, and this URL has the most paths in the clone
+ * - its repository name is the same as that of a remote or another qualifying URL
+ *
+ * The paths alone are not enough, because an unrelated repository can have the same paths.
  */
 export function selectUrls(
   installations: readonly Installation[],
@@ -32,9 +34,8 @@ export function selectUrls(
   }).sort((a, b) => b.score - a.score);
   const syncs = installations.flatMap(({ sync }) => sync ? [sync.url] : []);
   const addresses = new Set([...remotes, ...syncs].map(normalizeUrl));
-  // Guess from the paths only if no object uses the URL of a remote or of Flux's bootstrap. Such a URL refers to the
-  // clone even if none of its paths were found (`score` is 0), as when objects read only its top folder or values
-  // files.
+  // Guess from the paths only if no URL matches a remote or Flux's bootstrap URL. A matching URL refers to this clone
+  // even without paths to confirm it. For example, the objects may read only the repository's top folder.
   if (!candidates.some(({ address }) => addresses.has(address)) && candidates[0]?.score) {
     addresses.add(candidates[0].address);
   }
@@ -45,9 +46,12 @@ export function selectUrls(
 }
 
 /**
- * Returns the values of Argo CD's `targetRevision` or Flux's `ref` that are taken to mean the branch into which the
- * change will be merged. It picks the first of these that some object tracks: the branch of `--base`, the default
- * branch, `main` or `master`, and the branch that most objects track. `HEAD` counts as the default branch.
+ * Returns the revisions that stand for the change's target branch. A revision is a value of Argo CD's `targetRevision`
+ * or Flux's `ref`. The function tries these candidates in order, and picks the first that some object tracks:
+ * - the branch of `--base`
+ * - the default branch, which `HEAD` also means
+ * - `main` or `master`
+ * - the branch that most objects track
  */
 export function selectRevisions(
   uses: readonly Use[],
@@ -66,8 +70,9 @@ export function selectRevisions(
     ...commonest ? [[commonest[0]]] : [],
   ];
   const chosen = choices.find((names) => names.some((name) => followed.includes(name))) ?? expand(defaults);
-  // If the objects track only `HEAD`, the default branch's name is a guess: in a clone of another local clone, it is
-  // whichever branch was checked out there. So also accept `main` and `master`, one of which is probably the real one.
+  // If the objects track the default branch only as `HEAD`, Convoy may have detected the wrong name for it. For
+  // example, a clone of a local clone reports whichever branch was checked out there. So also accept `main` and
+  // `master`, unless the detected name is already one of them.
   const isGuess = chosen.includes("HEAD") && !chosen.some((name) => name !== "HEAD" && followed.includes(name));
   return [...new Set([...chosen, ...isGuess && !USUAL_BRANCHES.includes(chosen[0]!) ? USUAL_BRANCHES : []])];
 }

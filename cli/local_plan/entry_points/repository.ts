@@ -55,7 +55,7 @@ export class Repository {
 
   /**
    * Reads the files that can contain manifests.
-   * @param other another commit that has been read. Files that are equal in it are not read or parsed again
+   * @param other the result for another commit. Unchanged files are reused from it, and are not read or parsed again
    */
   static async read(files: SourceFiles, other?: Repository): Promise<Repository> {
     const read = async ({ path, digest }: ManifestFile): Promise<TextFile> => {

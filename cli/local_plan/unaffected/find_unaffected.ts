@@ -1,14 +1,16 @@
 /**
- * Finds the files that a local plan of a Flux repository can omit, because they define only Kustomizations and
- * HelmReleases that the plan does not need. The plan then has the same result, but is faster: it does not build the
- * folders of those objects, and the build of their parent (the Kustomization that applies them) has fewer objects.
- * Kustomize needs quadratic time in the number of objects.
+ * Finds the files that a local plan of a Flux repository can omit. Such a file defines only Kustomizations and
+ * HelmReleases that the plan does not need. Omitting it gives the same result faster. The plan skips the builds of
+ * those objects, and their parent (the Kustomization that applies them) builds fewer objects. That matters because
+ * Kustomize's build time grows quadratically with the number of objects.
  *
- * A Kustomization or HelmRelease is "affected" if the change touches a file that it is built from, a file that
- * configures its parent's build (such as a patch), or an object that it refers to (such as a source).
+ * A Kustomization or HelmRelease is "affected" if the change touches one of these:
+ * - a file of its own build
+ * - a file that configures its parent's build, such as a patch
+ * - an object that it refers to, such as a source
  *
- * It is "needed" if it is affected, if it is the parent of a needed object, or if it defines something that a needed
- * object refers to.
+ * An object is "needed" if it is affected. The parent of a needed object is needed too. If a needed object refers to
+ * another object, such as a source, the plan also needs the Kustomization that applies that other object.
  * @module
  */
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
@@ -43,8 +45,8 @@ interface Node {
 const INDIRECT_KINDS = ["ArtifactGenerator", "ExternalArtifact"];
 
 /**
- * Returns the paths of the files that the plan can omit. The list is empty if the change affects all Kustomizations, or
- * if the files that some Kustomization reads cannot be determined without running Kustomize.
+ * Returns the paths of the files that the plan can omit. The list is empty if the change affects all Kustomizations. It
+ * is also empty if Convoy would have to run Kustomize to learn which files some Kustomization reads.
  * @param entries the objects that the plan starts from, such as the Kustomization `flux-system`. They must be the same
  * before and after the change
  */
@@ -61,8 +63,8 @@ export async function findUnaffectedFiles(change: Change, entries: readonly Json
 }
 
 /**
- * Returns the `paths` that are safe to omit. A file that a symlink may expose under a second path is not, because the
- * plan may need it there.
+ * Removes from `paths` each file that may also be reachable through a symlink. The plan may need the file under that
+ * second path, so omitting it is unsafe.
  */
 function withoutLinks(source: SourceFiles, paths: ReadonlySet<string>): string[] {
   const digests = new Set([...paths].map((path) => source.file(path)?.digest));
@@ -81,7 +83,10 @@ class Tree {
   readonly #users = new NameIndex<Node>();
   /** The changed files and their folders. */
   readonly #changed: Set<string>;
-  /** The files for which `isPlainFile` is true both before and after the change. */
+  /**
+   * The files that contain only Kustomizations and HelmReleases and no `${…}` variable, both before and after the
+   * change.
+   */
   readonly #plainFiles = new Set<string>();
 
   constructor(private readonly change: Change) {
@@ -131,8 +136,8 @@ class Tree {
     const mayEditChart = changed.some((path) => !read.has(path) || isInChart(path));
     const files = new Set(changed);
     const affected = new Set(this.nodes.filter(({ object, file, scan }) => {
-      // If a file contains only Kustomizations and HelmReleases, an edit of it affects those objects. It does not
-      // affect the Kustomization that applies the file.
+      // If a file contains only Kustomizations and HelmReleases, an edit of it affects those objects. The Kustomization
+      // that applies the file is affected only if it also uses the file to configure its build, or sets `kubeConfig`.
       const isChild = (path: string): boolean =>
         this.#plainFiles.has(path) && !scan.settings.has(path) && !getField(object, "spec", "kubeConfig");
       const isTouched = (path: string): boolean =>
@@ -146,8 +151,9 @@ class Tree {
     }));
     const waited = new Set<Node>();
     for (const node of affected) {
-      // An object is also affected if it refers to an ancestor of an affected object. For example, with
-      // `dependsOn: infra` it may wait for everything that the Kustomization `infra` applies.
+      // A reference to a parent Kustomization counts as a reference to everything below that parent. For example, an
+      // object with `dependsOn: infra` may wait for everything that `infra` applies. So it is affected if one of those
+      // objects is.
       const above = [...reach([node], ({ parents }) => parents)].filter((one) => !waited.has(one) && waited.add(one));
       const names = [...node.defines, ...above.map(({ object }) => readName(object))];
       for (const { holder } of names.flatMap((name) => this.#users.find(name))) affected.add(holder);
@@ -169,15 +175,16 @@ class Tree {
     const hasChart = affected.values().some(({ defines }) => defines.some(({ kind }) => kind === "HelmRelease"));
     seeds.push(...hasChart ? reach(readers, ({ children }) => children) : []);
     for (const node of affected) {
-      // Also keep any other Kustomization that defines one of the same objects.
+      // If two Kustomizations define the same object and one of them is affected, keep both.
       seeds.push(node, ...node.defines.flatMap((name) => this.#definers.find(name)).map(({ holder }) => holder));
     }
     for (const { children } of this.nodes) {
       // Keep children with the same name, because such duplicates break the build of their parent.
       const namesakes = Map.groupBy(children, ({ object }) => stringifyJson(readIdentity(object)));
       seeds.push(...[...namesakes.values()].filter((group) => group.length > 1).flat());
-      // If the change edits some children of a Kustomization, keep one unchanged child too. Otherwise the omissions
-      // could leave the folder without Flux objects, and Convoy converts such a folder to Releases differently.
+      // If the change edits some children of a Kustomization, keep one unchanged child too. Otherwise the folder could
+      // have no Flux objects left before or after the change. Convoy would then treat it as a folder of ordinary
+      // manifests.
       const isChanged = ({ file }: Node): boolean => this.#changed.has(file!);
       if (children.some(isChanged)) seeds.push(...children.filter((child) => !isChanged(child)).slice(0, 1));
     }
@@ -192,8 +199,9 @@ class Tree {
 }
 
 /**
- * Whether the scan cannot be trusted for this Kustomization. That is so if it may apply Flux objects that the scan has
- * not found, or if it or its children may read files from paths that the scan does not know.
+ * Whether the scan of this Kustomization is unreliable, for one of these reasons:
+ * - the Kustomization may apply Flux objects that the scan has missed
+ * - the Kustomization or one of its children may read paths that the scan does not know
  */
 function hidesChildren({ object, scan, children, defines, uses }: Node): boolean {
   return (scan.isOpaque && children.some((child) => isKustomization(child.object))) ||
@@ -206,7 +214,8 @@ function readIdentity(object: JsonObject): unknown[] {
 }
 
 /**
- * Replaces the variables in a name with the Kustomization's `postBuild.substitute`, which overrides all other sources.
+ * Fills in the `${…}` variables of a name with values from the Kustomization's `postBuild.substitute`. That field
+ * overrides `substituteFrom`, so its values are final.
  */
 function substitute({ kind, name }: Name, kustomization: JsonObject): Name {
   const variables = getField(kustomization, "spec", "postBuild", "substitute");

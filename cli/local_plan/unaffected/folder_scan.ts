@@ -61,15 +61,19 @@ export class FolderScan {
    */
   readonly settings = new Set<string>();
   /**
-   * Maps each Flux object that the scanned Kustomization applies to the file that defines it. It has all applied
-   * Kustomizations, but only those HelmReleases for whose file `isPlainFile` is true.
+   * Maps each Flux object that the scanned Kustomization applies to its file. Every applied Kustomization is listed. A
+   * HelmRelease is listed only if its file contains only Kustomizations and HelmReleases, and no `${…}` variable.
    */
   readonly children = new Map<JsonObject, string>();
   /** The names of the defined objects that are not in `children`, including generated ConfigMaps and Secrets. */
   readonly defines: Name[] = [];
-  /** The names of the objects that the spec, the patches and the Flux objects in `defines` refer to. */
+  /**
+   * The names of the referenced objects. References come from the spec, the patches and the Flux objects in `defines`.
+   */
   readonly uses: Name[] = [];
-  /** The entries of `uses` that are ConfigMaps or Secrets with Helm values or with variables for `postBuild`. */
+  /**
+   * The entries of `uses` that explicitly have the kind ConfigMap or Secret, as in `valuesFrom` and `substituteFrom`.
+   */
   readonly data: Name[] = [];
   /**
    * Whether the scan may be incomplete, because the build may rename objects, read further files, or change where its
@@ -77,11 +81,11 @@ export class FolderScan {
    */
   isOpaque = false;
   /**
-   * Whether the scan found an object, such as an ImageUpdateAutomation, that changes how Convoy converts other
-   * Kustomizations to Releases even if they do not refer to that object.
+   * Whether the scan found an object with a global effect, such as an ImageUpdateAutomation. Such an object changes how
+   * Convoy converts other Kustomizations to Releases, even if they do not refer to it.
    */
   isGlobal = false;
-  /** Whether a chart may come from the repository. */
+  /** Whether a scanned object, such as a HelmRelease, takes its chart from a GitRepository. */
   hasGitChart = false;
 
   /** @param object the Kustomization or HelmRelease to scan. A HelmRelease has no build, so only its spec is scanned */

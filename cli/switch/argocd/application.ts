@@ -133,8 +133,10 @@ export function isDisconnected(application: Application): boolean {
 }
 
 /**
- * Whether an Application still has one of the changes with which `convoy switch` stops it: the deliberately invalid
- * destination, or automated sync turned off although `automated` has settings to restore.
+ * Whether an Application is still at least partly stopped by `convoy switch`. Either of these shows that:
+ * - it still has the invalid destination that `convoy switch` sets
+ * - its automated sync is off, although it should be on
+ * @param automated the automated sync settings that the Application should have once it is resumed
  */
 export function hasStopLeft(application: Application, automated: Automated | undefined): boolean {
   return isDisconnected(application) || (automated !== undefined && !readAutomated(application));
@@ -153,8 +155,8 @@ export function hasOperation({ operation }: Application): boolean {
 }
 
 /**
- * Whether `status.reconciledAt` is no later than it was in `before`, an earlier copy of the same Application. That can
- * happen despite a refresh, if a parent Application's sync has written back an old status.
+ * Whether `status.reconciledAt` has failed to advance since `before`, an earlier copy of the same Application. That can
+ * happen even after a refresh, because a parent Application's sync can write back an old status.
  */
 export function hasOldComparison({ status }: Application, before: Application): boolean {
   return status?.reconciledAt !== undefined && status.reconciledAt <= (before.status?.reconciledAt ?? "");

@@ -11,9 +11,10 @@ import type { Installation } from "./installation.ts";
 import { findParents } from "./parents.ts";
 
 /**
- * Returns a function to poll. It names a parent whose sync was running at the first call and may still write the child,
- * or returns undefined if there is none.
- * @param limitMs the longest wait. A sync that takes longer is stuck in an earlier wave, and will read the child again
+ * Returns a function to poll. It watches the parents' syncs that were running at its first call. While one of them may
+ * still write the child, it returns a message that names the parent. Otherwise it returns undefined.
+ * @param limitMs the longest wait. A sync that takes longer is harmless: it has not reached the child's sync wave, and
+ * reads the child's fields again when it does
  */
 export function watchParentSyncs(
   installation: Installation,

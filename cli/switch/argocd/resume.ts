@@ -97,8 +97,8 @@ export function compare(
       }
       if (isRefreshing(application)) return { pending: NO_REFRESH };
       const risk = findRisk(installation, application, context, wanted);
-      // `convoy switch` stops an Application by making its destination invalid, and a parent's sync can write back that
-      // destination or the error that it caused. In that case, do not fail, but ask Argo CD for another refresh.
+      // `convoy switch` stops an Application by making its destination invalid. A parent's sync can write back that
+      // destination, or the error that it caused. Neither fails the step, which asks Argo CD for another refresh.
       const isOwnError = isDisconnected(application) || risk?.includes(STOPPED_DESTINATION);
       if (risk && !isOwnError) {
         if (readRestore(application) && !hasOperation(application)) {

@@ -150,9 +150,9 @@ function disableSync(installation: Installation, planned: Application, context: 
 }
 
 /**
- * Whether the edits with which `convoy switch` stopped the Application have been overwritten. A parent's sync that had
- * already started, or the Application's own sync, can write the old settings again. It is always false if no root
- * Release converts the Application from Git.
+ * Whether a sync has undone the stop by `convoy switch`. The Application's own sync, or a parent's sync that was
+ * already running, can write the old settings back. This is checked only if a root Release (one with
+ * `spec.render.convert`) reads the Application from Git. Otherwise the result is false.
  */
 function isReverted(application: Application, { root }: SwitchContext): boolean {
   return root !== undefined && (readAutomated(application) !== undefined || !readRestore(application));

@@ -42,15 +42,16 @@ export async function applyAnnotations(
   { annotations, manager }: { annotations: Record<string, string> | undefined; manager: string },
   signal: AbortSignal,
 ): Promise<void> {
-  // The UID keeps the apply from creating the object.
+  // With a UID, the apply fails if the object was deleted. Without one, it would create the object again.
   const metadata = { name, ...namespace && { namespace }, uid, ...annotations && { annotations } };
   const object = { apiVersion: apiVersionOf(resource), kind: resource.kind, metadata };
   await client.apply(resource, object, { fieldManager: manager, force: true, signal });
 }
 
 /**
- * Removes the owner label and the field manager of the Releases, without which Flux could not remove a field again. If
- * Flux has not applied an object since the switch, `manager` gets Convoy's fields.
+ * Removes Convoy's owner label, owner annotation and field manager from the objects of `releases`. While Convoy still
+ * owns a field, Flux cannot remove that field. If Flux has not applied an object since the switch, `manager` gets
+ * Convoy's fields.
  */
 export function returnFields(
   target: Connection,

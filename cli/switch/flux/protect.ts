@@ -10,8 +10,9 @@ import { applyAnnotations, FLUX_PRUNE, forEachLive, hasManager, setKeepMarker } 
 import { Connection, type FluxNode } from "./objects.ts";
 
 /**
- * Returns the name of the field manager that marks the shared objects of one suspended Flux object as not to be pruned.
- * Each Flux object has its own manager, so the mark stays on a shared object until all managers have removed it.
+ * Returns the name of the field manager that protects the shared objects of one suspended Flux object. The manager
+ * applies a marker that prevents pruning. Each Flux object has its own manager, so the marker stays on a shared object
+ * until the last manager removes it.
  */
 export function getProtectionManager({ title }: FluxNode): string {
   return `convoy-switch-keep-${createHash("sha256").update(title).digest("hex").slice(0, 10)}`;
@@ -23,7 +24,7 @@ export function protectFromPruning(
   { lease, clock, connectToTarget }: SwitchContext,
 ): Pick<Step, "advance" | "undo"> {
   const manager = getProtectionManager(node);
-  /** The objects that this run has protected and that no earlier run had protected. An undo affects only these. */
+  /** The objects that this run was the first to protect. An undo removes the protection only from these objects. */
   const added = new Map<string, EntryKey>();
   return {
     advance: toAdvance(async (signal) => {
@@ -36,8 +37,8 @@ export function protectFromPruning(
     }),
     undo: toAdvance(async (signal) => {
       const live = added.size > 0 && await lease.read(signal);
-      // Keep the protection if another run of `convoy switch` has since taken over the Flux object's switch annotation,
-      // because that run relies on the protection.
+      // If another run of `convoy switch` has since started to switch this Flux object, that run relies on the
+      // protection. Remove it only if this run still holds the lease.
       if (!live || !lease.holds(live)) return;
       const target = new Connection(await connectToTarget(), clock);
       await setKeepMarker(target, [...added.values()], undefined, signal, manager);

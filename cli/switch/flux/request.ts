@@ -98,8 +98,8 @@ export function applyCurrent(flux: Connection, node: FluxNode, options: RequestO
       if (typeof source === "string") return { failed: source };
       const readRevision = async (signal: AbortSignal): Promise<string | undefined> =>
         (await flux.get(source, signal)).status?.artifact?.revision;
-      // A running health check proves that the apply has finished. Do not wait for its result, because for an unhealthy
-      // application it lasts until its timeout.
+      // Stop waiting as soon as Flux runs its health check, which proves that the apply has finished. Do not wait for
+      // the result, because the check of an unhealthy application runs until it times out.
       const isEnough = async (signal: AbortSignal): Promise<boolean> => {
         const live = await flux.get(node, signal);
         const isCurrent = findCondition(live, "Reconciling")?.observedGeneration === live.metadata.generation;

@@ -159,11 +159,11 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
 }
 
 /**
- * Returns a blocker for each dependency that a `readyExpr` of `node` reads and that stays switched to Convoy, because
- * Flux does not update the status of such a dependency.
+ * Returns a blocker for each dependency of `node` that has a `readyExpr` and stays switched to Convoy. Flux does not
+ * update the status of such a dependency, so the expression would read an outdated status.
  *
- * A parent Kustomization gets no blocker. Undoing `convoy switch --finish` must resume the parents before any
- * application can return to Flux, so their dependencies cannot return first.
+ * If `node` is a parent Kustomization, this returns no blockers. Its dependencies cannot return to Flux first, because
+ * undoing `convoy switch --finish` resumes the parents before any application.
  */
 function findStaleDependencies(graph: FluxGraph, node: FluxNode, { selected }: SwitchContext): string[] {
   return graph.edgesTo(node)

@@ -63,8 +63,9 @@ async function checkGeneratedValues(title: string, release: Release, context: Sw
       replaced.length > 0 ? `, including those of ${list(replaced)}` : ""
     }.`,
   ];
-  // During an install, a chart can compute a checksum from a different random value than the one that it stores in the
-  // Secret. Convoy keeps that checksum, but Helm's upgrade changes it.
+  // During an install, a chart can generate a random value twice: once for the Secret, and once for a checksum
+  // annotation on the Pods. Convoy keeps that checksum. Helm's upgrade computes it from the stored Secret instead, so
+  // the checksum changes and the Pods restart.
   if (lookedUp.length > 0) {
     notes.push(`The upgrade of ${title} can restart Pods that still have the install's checksum of ${list(lookedUp)}.`);
   }
@@ -110,8 +111,8 @@ async function checkChartName(flux: Connection, node: FluxNode, context: SwitchC
 }
 
 /**
- * Returns an error message if helm-controller would uninstall the release because its chart is now called `name`.
- * `chartNameChangeStrategy` prevents that, but the API server drops that field before Flux 2.9.
+ * Returns an error message if helm-controller would uninstall the release because its chart is now called `name`. The
+ * field `chartNameChangeStrategy` prevents the uninstall, but it needs Flux 2.9 or later.
  */
 function findNewChart(object: FluxObject, name: string | undefined): string | undefined {
   const installed = object.status?.history?.[0]?.chartName;
@@ -123,9 +124,9 @@ function findNewChart(object: FluxObject, name: string | undefined): string | un
 }
 
 /**
- * Returns the name in the `Chart.yaml` of the chart that Flux would install. Flux uses that name to detect a change of
- * chart. The HelmRelease's spec has it only for a chart from a HelmRepository, so for other charts this returns the
- * name of the chart that Convoy has rendered.
+ * Returns the name in the `Chart.yaml` of the chart that Flux would install. If the HelmRelease and the Release name
+ * different charts, and the HelmRelease uses a HelmRepository, the name comes from the HelmRelease's spec. Otherwise it
+ * comes from the chart that Convoy has rendered.
  */
 function readChartName(object: FluxObject, context: SwitchContext): string | undefined {
   const read = (...path: string[]): string => getString(object, "spec", "chart", "spec", ...path);

@@ -29,16 +29,22 @@ import { type Change, inOrder, requestReconcile } from "./request.ts";
 export const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 
 /**
- * The field manager for changes that should last only until the parent Kustomization applies the object again.
- * kustomize-controller takes ownership of the fields of managers whose name starts with `kubectl`, and removes those
- * fields that are not in Git.
+ * The field manager for temporary changes, which last until the parent Kustomization applies the object again. If a
+ * manager's name starts with `kubectl`, kustomize-controller takes over its fields and removes them unless they are in
+ * Git.
  */
 export const ADOPTED_MANAGER = "kubectl-convoy-switch";
 
-/** The second marker remains while the way back lets a parent update the object. */
+/**
+ * These annotations keep a parent Kustomization from applying or pruning the object. `convoy switch --back` lifts
+ * `RECONCILE` first, so that the parent can update the object. `FLUX_PRUNE` prevents pruning during that time.
+ */
 const MARKERS = { [RECONCILE]: "disabled", ...FLUX_PRUNE };
 
-/** What the record keeps, as the merge patch that undoes the switch. It is empty in a record that a user has written. */
+/**
+ * The merge patch that undoes the switch. The annotation `SWITCH_RECORD` stores it. The patch is empty if a user has
+ * written that annotation.
+ */
 export type Restore = Change & { wasSuspendedByHand?: boolean };
 
 export const IN_PLACE = { chartNameChangeStrategy: "InPlaceUpdate" };
@@ -173,10 +179,10 @@ export function toResumed(live: FluxObject): Change {
 }
 
 /**
- * Suspends a Flux object, and turns off the settings with which Flux would delete data when it resumes. The step is
- * done when no reconciliation that began earlier can still apply anything, either of the object or of a parent that
- * could revert the suspension.
- * @param awaitsHealth also waits for the end of the object's health check, which writes only its status
+ * Suspends a Flux object, and turns off the settings that would let Flux delete data when it resumes. The step then
+ * waits until any running reconciliation of the object has finished applying. It waits for the `parents` in the same
+ * way, because they could revert the suspension.
+ * @param awaitsHealth whether to also wait until the object's health check ends. That check writes only the status
  */
 export function suspend(
   flux: Connection,
@@ -205,7 +211,8 @@ export function suspend(
     !awaitsHealth && isCheckingHealth(await flux.get(node, signal));
   const own = requestReconcile(flux, node, { change, isEnough });
   return {
-    // `own` runs again at the end, to check that no parent has reverted the suspension meanwhile.
+    // A parent that was still applying may have reverted the suspension. So `own`, which suspends the object, runs
+    // again after the parents have finished.
     advance: inOrder(own, ...parents.map((parent) => awaitEndOfApply(flux, parent)), own),
     undo: toAdvance(async (signal) => {
       const live = before && await ignoreNotFound(flux.get(node, signal));

@@ -106,8 +106,9 @@ async function isUntouched(ctx: PlanContext, view: PlanSides, subject: Subject):
 }
 
 /**
- * If a parent Release is about to prune this Release or its ReleaseSet, because the manifest was removed from Git,
- * returns a message that names that parent. Returns undefined otherwise, or if the change restores the manifest.
+ * Returns a message if a parent Release is about to prune this Release or its ReleaseSet. That happens after the
+ * manifest was removed from Git. The message names the parent. If the change restores the manifest, there is no
+ * message.
  */
 async function describeRemoval(ctx: PlanContext, view: PlanSides, release: Release): Promise<string | undefined> {
   const set = await ctx.predictor.findSet(release);
@@ -144,7 +145,10 @@ function listInheritedHolds(view: PlanSides, subject: Subject): string[] {
   );
 }
 
-/** The predictor sees only the current Cluster. */
+/**
+ * Returns a message if the change itself freezes or suspends the Release's Cluster. `ctx.predictor` misses that case,
+ * because it reads only the live Cluster.
+ */
 function listClusterHolds({ clock }: PlanContext, view: PlanSides, release: Release): string[] {
   const [wasHeld, isHeld] = (["live", "merged"] as const).map((side) => {
     const cluster = view.cluster(side, release);

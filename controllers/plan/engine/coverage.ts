@@ -26,8 +26,8 @@ import type { PlanContext } from "./types.ts";
 interface CoveringRoot {
   release: Release;
   /**
-   * The absolute paths of the files and folders that the root reads to convert Argo CD or Flux objects, with or without
-   * the change.
+   * The absolute paths of the files and folders that the root reads to convert Argo CD or Flux objects. It combines the
+   * paths from before and after the change.
    */
   reached: ReadonlySet<string>;
 }
@@ -39,7 +39,7 @@ const TYPE = new RegExp(`^(${GROUP})/\\w+ (${KIND})$`);
 const API_VERSION_LINE = new RegExp(`\\bapiVersion"?:\\s*["']?(${GROUP})/(?<!#.*)`);
 const KIND_LINE = new RegExp(`\\bkind"?:\\s*["']?(${KIND})\\b(?<!#.*)`);
 const READER_LINE = /\bkind"?:\s*["']?(Application|Kustomization)\b/;
-/** The most files that a message names. It only counts the rest. */
+/** The maximum number of file names in a message. Further files are only counted. */
 const MAX_NAMES = 10;
 
 /**
@@ -80,8 +80,10 @@ export async function reportCoverage(
 }
 
 /**
- * Returns up to two messages about the Argo CD and Flux objects that none of the `roots` converts. One names the
- * changed files that define such objects. The other names the files in which such an object deploys a changed folder.
+ * Returns up to two messages about unchecked Argo CD and Flux objects. An object is unchecked if none of the `roots`
+ * converts it.
+ * - One message covers changed files that define unchecked objects.
+ * - The other covers unchecked objects that deploy a changed folder. It names the files that define them.
  * @param releases all Releases that read the repository
  */
 async function describeUncovered(
@@ -113,8 +115,9 @@ async function describeUncovered(
   }
   const changedFolders = new Set(changed.flatMap(listAncestors));
   const readers: string[] = [];
-  // The kind and name of each Argo CD or Flux object from which a Release was converted, and of that object's parents.
-  // If a root reaches a folder but cannot build it, only these objects of the folder count as checked by the plan.
+  // `kept` has the kind and name of each Argo CD or Flux object that has a converted Release, and of its parents. An
+  // object in a folder that a root reads must also be in `kept` to count as checked, because the root may have failed
+  // to build that folder.
   const kept = new Set(
     releases.flatMap(({ spec: { convertedFrom: from } }) =>
       from ? [`${from.kind} ${from.name}`, ...from.parents?.map((key) => key.replace(/ .*\//, " ")) ?? []] : []
@@ -145,8 +148,8 @@ async function describeUncovered(
 }
 
 /**
- * Returns the folders that Releases deploy as they are, without converting the Argo CD or Flux objects in them to
- * Releases. Such objects appear in the diff of the deploying Release, so they need not be reported as unchecked.
+ * Returns the folders that Releases deploy as plain manifests. Argo CD and Flux objects in these folders are applied,
+ * not converted to Releases. They appear in the diff of the deploying Release, so they count as checked.
  */
 function listPlainFolders(releases: readonly Release[], roots: readonly CoveringRoot[]): string[] {
   const clusters = new Set(roots.map(({ release }) => release.spec.render.convert!.cluster.name));
@@ -162,8 +165,8 @@ function listAncestors(path: string): string[] {
 }
 
 /**
- * Returns the folders that an Application or a Kustomization deploys. The repository's root directory is omitted: every
- * repository has one, so an object with that path may just as well read another repository.
+ * Returns the folders that an Application or a Kustomization deploys. It omits the root directory: every repository has
+ * one, so that path is no evidence that the object reads this repository.
  */
 function listFolders(object: JsonObject, urls: ReadonlySet<string>): string[] {
   const spec = getObject(object, "spec");

@@ -41,7 +41,9 @@ export function readsChangedRepository(change: OpenChange, release: Release): bo
     listSourceUses(release).some((use) => use.spec.source.git && changesRepository(change, sourceObjectKey(use)));
 }
 
-/** Whether the change may edit the files that the Release reads from Git. It fetches no chart or dependency. */
+/**
+ * Whether the change may edit the files that the Release reads from Git. This test downloads no chart or dependency.
+ */
 export async function mayEditFiles(ctx: PlanContext, release: Release): Promise<boolean> {
   const { change, artifacts } = ctx;
   const { source: { git }, render } = release.spec;
@@ -64,9 +66,9 @@ export async function mayEditFiles(ctx: PlanContext, release: Release): Promise<
 }
 
 /**
- * Determines whether the Release's problems are excluded from the plan's pass or fail result. The Plan itself can
- * exclude it, and so can `spec.hub.excludeFromCheck` of a Release that applies it, directly or indirectly. That field
- * is read without the change, so that a change cannot exclude the Releases that it edits.
+ * Determines whether the plan's pass-or-fail result ignores the Release's problems. Two lists can exclude a Release:
+ * the Plan's `spec.exclude`, and `spec.hub.excludeFromCheck` of a direct or indirect parent Release. This reads the
+ * live parents, so a change cannot exclude the Releases that it edits.
  */
 export function findExclusion(
   { exclude }: PlanContext,

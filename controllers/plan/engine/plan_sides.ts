@@ -128,8 +128,9 @@ export class PlanSides {
   }
 
   /**
-   * Lists the Release that applies `release` (or its ReleaseSet) after the merge, then the Release that applies that
-   * one, and so on. Only Releases that already exist are listed, each in its current state.
+   * Lists the parents of `release` after the merge, nearest first. A parent is the Release that applies an object's
+   * manifest. If `release` belongs to a ReleaseSet, the list starts with the ReleaseSet's parent. It contains the live
+   * Releases, and omits parents that do not exist yet.
    */
   listParents(release: Pick<Release, "metadata">): Release[] {
     const findOwner = (kind: string, key: string): string | undefined => {

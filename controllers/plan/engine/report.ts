@@ -59,9 +59,9 @@ export class ReportBuilder {
     const removal = isPlaceholder(getSubjectRelease(subject)) ? "Update" : "Uninstall";
     const action = !subject.merged ? removal : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;
-    // Report an update, not an install or uninstall, if only the Release of a parent application appears or disappears.
-    // An Argo CD or Flux parent has a Release only while it has an error or deploys objects besides its children, so
-    // the application itself stays. Omit the chart changes, because there is no Release to compare with.
+    // A parent application in Argo CD or Flux has a Release only while it has an error or deploys objects besides its
+    // children. So a change can add or remove that Release although the application stays. Report this as an update,
+    // not as an install or uninstall. Omit the chart changes, because one side has no Release to compare with.
     const isStayingParent = subject.isEmptied || subject.isFilled;
     const set = labels?.[RELEASE_SET];
     const origin = readReportOrigin(getSubjectRelease(subject));

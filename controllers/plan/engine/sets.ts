@@ -107,9 +107,9 @@ export async function expandSet(
 }
 
 /**
- * Returns the report entry for a ReleaseSet whose preview fails both with and without the change. If the change edits
- * the ReleaseSet or the files of one of its Releases, this returns `note` with the cause `Broken`. That keeps the plan
- * from passing, unless the ReleaseSet is excluded (see `findExclusion`). Otherwise it returns `note` unchanged.
+ * Returns the report entry for a ReleaseSet whose preview fails both before and after the change. The entry is normally
+ * `note`, unchanged. If the change edits the ReleaseSet or the files of one of its Releases, the entry gets the cause
+ * `Broken`. The plan can then pass only if the ReleaseSet is excluded (see `findExclusion`).
  */
 async function weighBrokenSet(
   ctx: PlanContext,

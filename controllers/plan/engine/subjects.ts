@@ -50,8 +50,8 @@ export class SubjectSelector {
       view.objects<Release>("live", "Release").values(),
       ({ metadata }) => `${metadata.namespace}/${metadata.labels?.[RELEASE_SET] ?? ""}`,
     );
-    // Compute the Releases only of the ReleaseSets that exist after the merge. If the change removes a ReleaseSet, the
-    // Release that applied it decides what happens to the ReleaseSet's Releases.
+    // Expand each ReleaseSet that exists after the merge into its Releases. Skip removed ReleaseSets: the parent
+    // Release of such a set decides what happens to the set's Releases.
     for (const [key, set] of view.objects<ReleaseSet>("merged", "ReleaseSet")) {
       const { namespace, name, deletionTimestamp } = set.metadata;
       if (deletionTimestamp) continue;
@@ -118,9 +118,9 @@ export function isParent({ base, merged }: Subject): boolean {
 }
 
 /**
- * Returns whether and why Argo CD or Flux can delete the application from which the Release was converted, according to
- * `simulateDeletions`. If the Release belongs to a ReleaseSet, this uses the result for the corresponding
- * ApplicationSet.
+ * Returns a value if the change can make Argo CD or Flux delete the Release's application. The value says whether that
+ * deletion uninstalls the application's objects. If the Release belongs to a ReleaseSet, this looks at the deletion of
+ * the corresponding ApplicationSet.
  */
 function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDeletion"] {
   const set = base?.metadata.labels?.[RELEASE_SET];
@@ -129,8 +129,8 @@ function findToolDeletion(view: PlanSides, { key, base }: Subject): Edit["toolDe
     const [namespace, name] = one.key.split("/");
     return namespace === base.metadata.namespace && setLabel(name!) === set;
   })?.toolDeletion;
-  // Deleting an Application uninstalls nothing if it lacks Argo CD's resources finalizer, in which case its Release has
-  // the policy `Orphan`. Check that here, because `simulateDeletions` has looked only at the ApplicationSet.
+  // `deletion` describes the ApplicationSet, not the single Application. Argo CD uninstalls nothing when it deletes an
+  // Application without the resources finalizer. The Release of such an Application has the policy `Orphan`.
   return deletion && base.spec.deletionPolicy === "Orphan" ? { ...deletion, uninstalls: false } : deletion;
 }
 
@@ -139,27 +139,24 @@ function findOwner(view: PlanSides, edited: string): Release | undefined {
 }
 
 /**
- * Whether the Release's objects stay on the cluster when the parent Release that applied it deletes it. If Argo CD or
- * Flux deploys the application, this ignores the parent's decision to keep the objects (`keepsObjects`), because that
- * tool can still delete them.
+ * Whether the Release's objects stay on the cluster when its parent deletes the Release. The parent can decide to keep
+ * them (`keepsObjects`). That decision does not count if Argo CD or Flux deploys the application, because that tool can
+ * still delete the objects.
  */
 function isKeptByConvoy(view: PlanSides, release: Release, remaining: readonly Release[]): boolean {
   const keepsObjects = !isRemovedByTool(release) && view.findEdit("Release", keyOf(release))?.keepsObjects;
   return keepsObjects || leavesWithOrphaningParent(release, remaining);
 }
 
-/**
- * Whether `release` was converted from an Argo CD or Flux object that is a parent of the object from which one of the
- * `others` was converted.
- */
+/** Whether the application of `release` is a parent, in Argo CD or Flux, of an application in `others`. */
 function hasChildren(release: Release | undefined, others: readonly Release[]): boolean {
   const origin = release?.spec.convertedFrom;
   return origin !== undefined && others.some(({ spec }) => spec.convertedFrom?.parents?.includes(formatOrigin(origin)));
 }
 
 /**
- * Returns the Releases that are applied by the same parent Release as the Release with the key `edited`. `side` selects
- * the Releases before (`base`) or after (`merged`) the change.
+ * Returns the Releases that have the same parent Release as `edited`, which is a Release's key. `side` selects the
+ * Releases before (`base`) or after (`merged`) the change.
  */
 function listSiblings(view: PlanSides, side: "base" | "merged", edited: string): Release[] {
   const parent = view.findEdit("Release", edited)?.owner;

@@ -66,8 +66,8 @@ export interface Edit extends Record<PlanSide, Unstructured | null | undefined> 
   /** Whether the edit deletes a Release without uninstalling its objects. */
   keepsObjects?: true;
   /**
-   * Set if this Release or ReleaseSet was converted from an Argo CD or Flux object, and the change removes that object
-   * from Git or can make Argo CD or Flux delete it.
+   * Set only for a Release or ReleaseSet that was converted from an Argo CD or Flux object. It says that the change
+   * removes that object from Git, or that Argo CD or Flux may delete the object because of the change.
    */
   toolDeletion?: ToolDeletion;
   /** What the edit waits for. */

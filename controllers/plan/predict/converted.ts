@@ -15,8 +15,8 @@ export function isPlaceholder({ spec, status }: Release): boolean {
 }
 
 /**
- * Whether Convoy has taken the application over from Argo CD with `convoy switch`, but Argo CD would deploy it again if
- * the stopped Argo CD Application were deleted and recreated.
+ * Whether Argo CD could take back an application that Convoy has taken over with `convoy switch`. Argo CD would deploy
+ * it again if the stopped Application were deleted and recreated.
  */
 export function canReturnToArgoCd({ spec }: Release, root: Release | undefined): boolean {
   const convert = root?.spec.render.convert;
@@ -24,8 +24,8 @@ export function canReturnToArgoCd({ spec }: Release, root: Release | undefined):
 }
 
 /**
- * Adds a note for an application that Convoy has taken over with `convoy switch`, and that the change moves to another
- * parent Application. The note warns that Argo CD may then deploy it again instead of Convoy.
+ * Adds a note when the change moves a switched application to another parent Application. Convoy has taken such an
+ * application over with `convoy switch`. The note warns that Argo CD may deploy it again instead of Convoy.
  */
 export function reportSwitchedMove(findings: Findings, release: Release, move: string): void {
   const effect =
@@ -34,8 +34,8 @@ export function reportSwitchedMove(findings: Findings, release: Release, move: s
 }
 
 /**
- * Adds a note for an application that Convoy has taken over with `convoy switch`, and that the change removes from Git.
- * The note warns that Argo CD deploys it instead of Convoy if it is restored later.
+ * Adds a note when the change removes a switched application from Git. Convoy has taken such an application over with
+ * `convoy switch`. The note warns that Argo CD will deploy it instead of Convoy if a later commit restores it.
  */
 export function reportToolInRemoval(findings: Findings, release: Release, releases: PlanContext["releases"]): void {
   if (canReturnToArgoCd(release, releases.get(getOwner(release)?.release ?? ""))) {

@@ -1,10 +1,10 @@
 /**
- * Detects whether a change may make a template transform a value that plans must not read, for example by encoding it.
+ * Detects whether a template may transform a hidden value because of a change, for example by encoding the value.
  *
- * These hidden values come from the entry point: the manifest that a user applies by hand to start Argo CD or Flux,
- * such as the top Application. Convoy keeps them in a Secret. When a plan converts the repository to Releases, it
- * replaces each value with a reference to that Secret, so it cannot see what a template makes of the real value. This
- * module inspects the text of the templates instead.
+ * Hidden values come from the entry point: the manifest that a user applies by hand to start Argo CD or Flux, such as
+ * the top Application. Convoy keeps them in a Secret, which plans must not read. When a plan converts the repository to
+ * Releases, it uses a reference to that Secret in place of each value. It therefore cannot see a template's real
+ * output, so this module inspects the text of the templates instead.
  * @module
  */
 import { ENTRY_VALUE, hasEntryValue } from "../../../shared/api/mod.ts";
@@ -20,16 +20,16 @@ const SUBSTITUTION = /\$\{(#\w|\w+([#%/^,]|:[ \d]))[^}]*\}/g;
 /** Matches a selector in an ApplicationSet, or a template action that does more than insert a parameter. */
 const SET_EXPRESSION = /"selector":\{[^}]*\}|\{\{(?!-? *[-.\w/[\]]+ *-?\}\}).*?\}\}/g;
 /**
- * Matches a Helm template action that hashes, encodes or decodes a value. Such an action is harmless for an ordinary
- * placeholder, whose hash is just another dummy text. But the hash of a reference to a hidden value is no longer a
- * reference that Convoy can resolve.
+ * Matches a Helm template action that hashes, encodes or decodes a value, such as `{{ .Values.token | b64enc }}`. In a
+ * plan, the action transforms the reference to a hidden value instead of the value, so Convoy cannot resolve the
+ * result.
  */
 const ENCODING = /\{\{[^{}]*\b(\w+sum|b32enc|b64dec|b64enc|htpasswd|bcrypt)\b[^{}]*\}\}/g;
 
 class References extends Placeholders {
   /**
-   * Assumes that a hidden value can contain a template, because it is unknown which texts Helm's `tpl` has run while
-   * the repository was converted.
+   * Assumes that any hidden value can contain a template. The conversion of the repository does not record which texts
+   * a chart has passed to Helm's `tpl`.
    */
   override hidesTemplates = true;
 
@@ -39,8 +39,8 @@ class References extends Placeholders {
 }
 
 /**
- * Returns a message if a template may transform a hidden value, as the module comment describes. The Releases that the
- * plan predicts may then differ from those that Convoy creates after the merge.
+ * Returns a message if a template may transform a hidden value, for example by encoding it. The predicted Releases may
+ * then differ from those that Convoy creates after the merge.
  */
 export async function explainEntryValueUse(
   merged: ConvertedRepository,

@@ -1,6 +1,5 @@
 /**
- * Decides whether the planned change has caused a failure. A failure that also occurs without the change is not blamed
- * on it.
+ * Decides whether the planned change has caused a failure, or whether the failure also occurs without the change.
  * @module
  */
 import type { Release } from "../../../shared/api/mod.ts";
@@ -23,7 +22,7 @@ export function excuseExistingFailure(
   return { cause: "Limitation", message: `it fails with and without the change: ${message}` };
 }
 
-/** Whether the status says that the newest revision cannot be fetched or rendered. */
+/** Whether the Release's `Applied` condition says that the newest revision cannot be fetched or rendered. */
 export function isUnrendered({ status }: Release): boolean {
   const applied = findCondition(status?.conditions, "Applied");
   return applied?.reason === "RenderFailed" || applied?.reason === "SourceFailed";

@@ -58,8 +58,8 @@ function indexNodes({ following }: ConvertedRepository): ReadonlyMap<string, Flu
 }
 
 /**
- * Maps each Flux object to the objects that it waits for. Objects that Flux does not reconcile get no entry. That
- * includes those that Convoy has taken over with `convoy switch`, because their Releases report dependency problems.
+ * Maps each Flux object to the objects that it waits for. An object gets no entry if Flux does not reconcile it. For
+ * example, Convoy may have taken it over with `convoy switch`, and its Release then reports the dependency problems.
  */
 function indexWaits({ following }: ConvertedRepository, nodes: ReadonlyMap<string, FluxNode>): Waits {
   const takeovers = new Takeovers(following.root.settings, undefined);

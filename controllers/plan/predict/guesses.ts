@@ -35,15 +35,16 @@ export function listGuesses(merged: unknown, shown: unknown, real: unknown): [pa
 }
 
 /**
- * Returns the paths of the fields in which the change overwrites a secret value that none of the `known` manifests
- * shows. Such an edit is called a guess, because a dry run would reveal whether the new value equals the secret one.
- * See {@link listGuesses}.
- * @param known versions of the object whose secret text is masked
+ * Returns the paths of the fields in which the change overwrites a secret value. Such an edit is called a guess,
+ * because a dry run would reveal whether the new value equals the secret one. A field is omitted if one of the `known`
+ * manifests already shows its real value. See {@link listGuesses}.
+ * @param known other versions of the object's manifest, with their secret text masked
  */
 export function listUnknownPaths(merged: unknown, shown: unknown, real: unknown, known: readonly unknown[]): string[] {
   const listPaths = (from: unknown, to: unknown): string[] => listGuesses(from, to, real).map(([path]) => path);
-  // Replace the new values with a dummy. `listGuesses` skips a field that equals the one in the known manifest, so it
-  // would otherwise miss a guess that repeats the known value. Keep names, because list items are paired by name.
+  // Replace the change's new values with a dummy before comparing them with the `known` manifests. `listGuesses` skips
+  // equal fields, so it would miss a guess that copies a value from such a manifest. Do not replace `name` fields,
+  // because they are used to pair list items.
   const blank = mapGuesses(merged, shown, real, "", (value, path) => path.endsWith("/name") ? value : SUBSTITUTE);
   const others = known.map((manifest) => listPaths(blank, manifest));
   return listPaths(merged, shown).filter((path) => others.every((other) => other.includes(path)));

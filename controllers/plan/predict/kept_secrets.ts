@@ -16,7 +16,10 @@ import { hasPlaceholder } from "./placeholders/placeholder.ts";
 
 export const KEPT_SECRET = "it is still on the cluster, and keeps its generated values except for renewed certificates";
 
-/** Whether the object is a Secret that this Release owns, or that a Release once applied and that now has no owner. */
+/**
+ * Whether the object is a Secret that the Release can reuse. Either the Release owns it, or some Release once applied
+ * it and it now has no owner.
+ */
 export function isKeptSecret(live: Unstructured, release: Release): boolean {
   const ownership = checkOwnership(live, release);
   return isSecret(live) && !release.spec.observeOnly &&
@@ -24,12 +27,12 @@ export function isKeptSecret(live: Unstructured, release: Release): boolean {
 }
 
 /**
- * Returns the Secret's manifest for a dry run, or undefined if the rollout keeps none of the live values. A key whose
- * live value the rollout keeps, such as a generated password, gets that value. Every other key of the live Secret gets
- * a dummy value. The dry run therefore never reveals whether a value in the change equals a live one.
+ * Returns the Secret's manifest for a dry run. If the rollout keeps a key's live value, such as a generated password,
+ * the key gets that value. Every other key of the live Secret gets a dummy value. The dry run therefore never reveals
+ * whether a value in the change equals a live one. Returns undefined if the rollout keeps no live value.
  *
- * @param probe a second render of the change, with different placeholders and random values. A key whose value differs
- * between the two renders is not a fixed text
+ * @param probe a second render of the change, with different placeholders and random values. A value that differs
+ * between the two renders is generated or looked up
  */
 export function withKeptValues(
   release: Release,
@@ -41,8 +44,8 @@ export function withKeptValues(
   const isKept = (name: string): boolean => {
     const text = texts.get(name)!;
     if (!liveData.has(name) || text === (others.get(name) ?? text)) return false;
-    // Assume that a placeholder stands for the live value, which the chart reads with `lookup` and so keeps. That
-    // cannot be assumed if the Release also renders other secret data, such as a Secret with Helm values.
+    // A placeholder here stands for secret data that the chart has read. Assume that the chart copies the key's live
+    // value with `lookup`, unless the Release has another source of secret data, such as a Secret with Helm values.
     if (hasPlaceholder(text)) return !rendersSecrets(release);
     return release.spec.render.helm?.keepGenerated !== false && !text.includes("-----BEGIN CERTIFICATE");
   };

@@ -1,6 +1,6 @@
 /**
- * Finds the AppProjects that Applications use after a change, but that the repository does not define. A project that
- * was already used without a definition before the change is assumed to exist outside Git, and is not reported.
+ * Finds missing AppProjects: an Application uses the project after the change, but the repository does not define it.
+ * If a project was already missing before the change, it is assumed to exist outside Git and is not reported.
  * @module
  */
 import { getString } from "../../../shared/base/json_fields/mod.ts";

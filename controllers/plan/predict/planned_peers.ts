@@ -75,8 +75,8 @@ export class PlannedPeers {
   }
 
   /**
-   * Returns the key of another Release in the plan whose manifests are unknown, so that it may create any object. A
-   * Release with `observeOnly` counts even if its render fails, because Argo CD or Flux may still deploy its
+   * Returns the key of another Release in the plan whose manifests are unknown. Such a Release could create any object.
+   * A Release with `observeOnly` counts even if its render fails, because Argo CD or Flux may still deploy its
    * application.
    */
   findUnknownProvider(): string | undefined {

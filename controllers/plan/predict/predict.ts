@@ -279,8 +279,8 @@ function replaceBase(
   merged: MergedRender,
 ): RenderFacts | undefined {
   if (!findCurrentRender(release)) {
-    // Warn that the old objects are unknown. Convoy has deployed nothing, but it only observes this application, so
-    // Argo CD or Flux may have deployed objects.
+    // Convoy has deployed nothing for this Release. If it only observes the application, Argo CD or Flux may have
+    // deployed objects, so warn that the plan does not know them.
     if (base instanceof RenderFailure && selectMode(release) === "Observe") {
       const effect = "all its objects appear as added, and its deletions are unknown";
       // Quote the error only in a plan without a cluster. With a cluster, the error may contain real Secret data.
@@ -337,7 +337,8 @@ async function useCluster(
     if (!failure) return;
     const { cause, message } = excuseExistingFailure(failure, { hasSameInputs: keepsSettings(ctx) }) ?? failure;
     findings.addGap(cause, undefined, message);
-    // Predict offline only if the cluster gave no results before the outage. Results from the cluster are more exact.
+    // If the cluster is unreachable, predict without it. Skip that if the cluster gave some results before the outage,
+    // because those are more exact.
     if (failure.facts.isUnreachable && findings.prediction.consequences.length === length) await runOffline();
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;

@@ -69,8 +69,8 @@ export class Predictor {
   }
 
   /**
-   * Whether the render job is the same before and after the merge. It can be the same even if the change edits files in
-   * a folder whose listing the render reads.
+   * Whether the change leaves the render's inputs as they are. That is possible even if the change edits a file in the
+   * application's folder, because the render may list that file without reading it.
    */
   protected async hasSameJob(before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
     const ctx = await this.#start();
@@ -158,8 +158,7 @@ function findWithheldSecret(
 
 /**
  * Renders the Release as it is before and after the change. If the cluster is unreachable or denies access to a Secret,
- * it renders both versions again without the cluster. If that fails too, it returns the first result, because the lack
- * of cluster data may be the cause. The comment on `required` has the one exception.
+ * this renders both versions again without the cluster.
  */
 async function renderDespiteOutage(
   ctx: PlanContext,
@@ -180,8 +179,9 @@ async function renderDespiteOutage(
     findData: () => undefined,
   });
   const rendered = await renderChange(offline, change);
-  // Use the result without the cluster only if both versions have rendered, or the plan would blame a failure on the
-  // change. The exception is when the version before the change was denied a Secret: then only it must have rendered.
+  // A render may fail offline only because it lacks cluster data. Keep the online result then, so that the plan does
+  // not blame the change. Exception: if the cluster denied a Secret to the version before the change, only that version
+  // must render offline.
   const required = withheldBase ? [rendered.base] : [rendered.base, rendered.merged];
   if (required.some((side) => side instanceof RenderFailure)) return { ctx, sides };
   return { ctx: offline, sides: rendered, outage: { cause: failure.cause, message: failure.message } };

@@ -87,7 +87,7 @@ export interface MergedRender extends Pick<ResolvedRender, "action" | "digests">
 export interface RenderedSides extends Pick<Prediction, "toolDeletions"> {
   base: BaseRender | RenderFailure | undefined;
   merged: MergedRender | RenderFailure | undefined;
-  /** For a Release that converts an Argo CD or Flux repository, the Argo CD or Flux objects that the change edits. */
+  /** The Argo CD or Flux objects that the change edits. It applies to a Release that converts such a repository. */
   settings: SettingsEdit[];
   /**
    * For a Release that converts a Flux repository, the dependency cycles and missing dependencies that the change adds.
@@ -216,9 +216,9 @@ export async function renderChange(
 }
 
 /**
- * Returns `merged`, the render after the change. A failure becomes a `Limitation`, which does not fail the plan, if the
- * same error occurs before the change and placeholders may be its cause. Without a cluster, the plan cannot render with
- * the real values to see whether the chart is really broken.
+ * Returns `merged`, the result of the render after the change. If that render fails with the same error as the one
+ * before the change, and placeholders may be the cause, this returns a `Limitation` instead. A `Limitation` does not
+ * fail the plan. This is for plans without a cluster, which have no real values to test the chart with.
  */
 function blamePlaceholders(
   placeholders: Placeholders,
@@ -315,8 +315,9 @@ async function renderMerged(
   const empty = checkEmptyRender(release, source, result.shown, base && selectManagedObjects(base.shown).length > 0);
   const shown = base?.restoreNames(result.shown) ?? result.shown;
   const next = base?.restoreNames(result.next) ?? result.next;
-  // Without a cluster, compare only `shown`, in which random values are the same in every render. In `next`, the
-  // predicted upgrade, every random value would count as changed, because the deployed ones are unknown.
+  // `shown` has constants in place of random values, and `next` has the random values that an upgrade renews. Without a
+  // cluster, compare `shown`: the deployed random values are unknown, so `next` would always look changed if it has
+  // any.
   const isSame = base &&
     (ctx.standIn ? equalJson(shown, base.shown) : equalJson(next, base.shown) && equalJson(base.current, base.real));
   const isChanged = !base || (base.job.digest !== job.digest && !isSame);
@@ -429,8 +430,8 @@ async function resolveMerged(
     base?.job.digest !== job.digest &&
     (fresh === objects || !equalJson(fresh, shown));
   if (!renews) return { shown, fresh, next: objects, action, notes, digests };
-  // Find out which random values an upgrade replaces. Render again, and pretend that `shown`, which has constants for
-  // the random values, is what is deployed.
+  // Render again to find out which random values an upgrade replaces. This render treats `shown` as the deployed
+  // manifests. `shown` has constants in place of the random values.
   const findShown = createCounterpartFinder(shown);
   const isSame = base && equalJson(shown, base.resolved.objects) &&
     equalJson(readChartVersion(job), readChartVersion(base.job)) &&

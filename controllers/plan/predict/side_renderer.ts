@@ -45,7 +45,7 @@ interface FailureFacts {
   readonly missingInput?: string;
   /** Whether the Release's cluster did not answer. */
   readonly isUnreachable?: boolean;
-  /** Whether a chart has failed for a cause that no values can change. */
+  /** Whether the chart itself is broken, so that it would fail with any values. */
   readonly isChartBroken?: boolean;
 }
 
@@ -115,7 +115,10 @@ export interface SharedInputs {
   placeholders: Placeholders;
   values: ValuesReader;
   meter: RenderMeter;
-  /** The result of {@link SideRenderer.checkEntryValues}. */
+  /**
+   * The corrections that the conversion of an Argo CD or Flux repository needs because it cannot read secret values.
+   * See {@link SideRenderer.checkEntryValues}.
+   */
   check?: EntryCheck | undefined;
 }
 
@@ -126,8 +129,8 @@ export class SideRenderer {
   /** Whether a manifest has had fresh values. */
   hasGenerated = false;
   /**
-   * Whether Helm has rejected the chart for a cause that no values can change. It is recorded here because the render
-   * pipeline drops the engine's original error, in which Secret data is not masked.
+   * Whether Helm has found the chart itself broken, so that it would fail with any values. This is recorded here
+   * because callers never see Helm's original error, which can contain unmasked Secret data.
    */
   hadChartError = false;
   /** The lookups that were made with placeholders. Those of the real base may have secret arguments. */
@@ -165,10 +168,12 @@ export class SideRenderer {
   }
 
   /**
-   * For a Release that converts an Argo CD or Flux repository, repeats a check of the Release controller. It converts
-   * once with the secret values of the top-level Argo CD or Flux manifest and once with references in their place, and
-   * returns the corrections needed where the results differ. Call it only for the version before the change, because it
-   * reads real Secret data.
+   * Repeats a check that the Release controller runs when a Release converts an Argo CD or Flux repository. Convoy
+   * replaces the secret values of the top-level Argo CD or Flux manifest with references to a Secret. The check tests
+   * whether the references give the result that the real values give. It returns the values that need no hiding, and
+   * the applications and sources that would be converted wrongly.
+   *
+   * Call it only for the version before the change, because it reads real Secret data.
    */
   async checkEntryValues(): Promise<EntryCheck | undefined> {
     await this.#prepare(readRealData(this.side), () => ({}), true);

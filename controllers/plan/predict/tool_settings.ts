@@ -39,9 +39,9 @@ export function listSettingsEdits(base: ConvertedRepository, merged: ConvertedRe
 }
 
 /**
- * Returns the repository's Argo CD or Flux objects by key. It omits those that failed to convert, because they may
- * contain a credential. It also omits those that Convoy remembers from an earlier build of their parent application,
- * because they do not come from this commit.
+ * Returns the repository's Argo CD or Flux objects by key. It omits two groups:
+ * - Objects that failed to convert, because they may contain a credential.
+ * - Objects whose parent application cannot be built at this commit. Convoy takes them from an earlier commit.
  */
 function indexSettings({ following }: ConvertedRepository): Map<string, InputObject> {
   const known = following.report.all.values().filter(({ error, from: { object, parent } }) =>

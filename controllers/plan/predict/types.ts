@@ -48,9 +48,10 @@ export interface ReleaseChange {
    */
   isEmptied?: boolean | undefined;
   /**
-   * Describes how the change moves the application, or one above it, from one parent application (such as an app of
-   * apps) to another. It is set if the move can make Argo CD or Flux reinstall the application, or make Argo CD resume
-   * deploying an application that Convoy has taken over.
+   * A message that describes how the change moves this application, or one of its ancestors, to another parent
+   * application, such as an app of apps. It is set only if the move has one of these risks:
+   * - Argo CD or Flux may reinstall the application.
+   * - Convoy has taken the application over, and Argo CD may start to deploy it again.
    */
   parentChange?: string | undefined;
 }
@@ -63,7 +64,7 @@ export interface Exclusion {
   /** The name to pass to `--exclude` in order to exclude the Release. */
   name: string;
   isExcluded: boolean;
-  /** Whether the Release has a parent, which could exclude it with `spec.hub.excludeFromCheck`. */
+  /** Whether another Release deploys this one. That parent could exclude it with `spec.hub.excludeFromCheck`. */
   hasParent: boolean;
 }
 
@@ -81,7 +82,10 @@ export interface RenderedChange {
    * before or after the change. Unset if the conversion fails.
    */
   reached?: ReadonlySet<string> | undefined;
-  /** What the renders have used instead of real inputs. */
+  /**
+   * The inputs that may differ from the real ones: the names of the values that have placeholders, and whether the
+   * render after the change uses Helm's `lookup` or `.Capabilities`.
+   */
   substitutes: { placeholders: string[]; hasLookups: boolean; readsCapabilities: boolean };
   /** Returns the objects as they are after the change, with confidential values masked as in a diff. */
   listMasked(): Unstructured[];
@@ -136,11 +140,11 @@ export interface Prediction {
   isRolloutHeld?: boolean;
   /** The IDs of the manifests that a parent withholds, and of those that wait for them. */
   heldObjects?: ReadonlySet<string>;
-  /** The IDs of the Releases that a parent deletes without uninstalling them. */
+  /** The IDs of the child Releases that this Release deletes without deleting their objects from the cluster. */
   orphanedReleases?: Set<string>;
   /**
-   * For a Release that converts an Argo CD or Flux repository, the applications that the change removes from Git or can
-   * make Argo CD or Flux delete. See `simulateDeletions`.
+   * The applications that the change removes from Git, and those that Argo CD or Flux may delete because of the change.
+   * It applies to a Release that converts an Argo CD or Flux repository. See `simulateDeletions`.
    */
   toolDeletions?: ReadonlyMap<string, ToolDeletion> | undefined;
   charts?: ChangedVersion[];
@@ -153,11 +157,11 @@ export interface Prediction {
 export interface ClusterStandIn {
   capabilities(release: Release): Capabilities;
   /**
-   * Returns the path of the top-level chart that generates this Release's application, directly or through other
-   * applications, if that chart needs values that are not in Git.
+   * Returns the path of the top-level chart, such as an app of apps, that generates this Release's application. Returns
+   * undefined unless that chart needs values that are not in Git.
    */
   findMissingValues?(release: Release): string | undefined;
-  /** Returns the manifest of a ConfigMap or Secret on the cluster, without the change. */
+  /** Returns the manifest of one of the cluster's ConfigMaps or Secrets, as it is before the change. */
   findData(release: Release, reference: Parameters<ReplaceData>[0]): Unstructured | undefined;
 }
 

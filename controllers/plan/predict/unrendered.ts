@@ -13,10 +13,7 @@ import type { RenderedSides } from "./render_change.ts";
 import { RenderFailure } from "./side_renderer.ts";
 import type { Exclusion, PlanContext, ReleaseChange } from "./types.ts";
 
-/**
- * The Release as Git defines it before the change, even if the Release or ReleaseSet that manages it has not created it
- * yet.
- */
+/** The Release as Git defines it before the change. It may not have been created in the API server yet. */
 export interface AtBase extends Pick<RenderedSides, "breaksBase"> {
   release: Release | undefined;
   render: RenderedSides["base"];
@@ -59,8 +56,8 @@ export function reportRenderFailure(ctx: Context, change: ReleaseChange, failure
 }
 
 /**
- * Reports a render failure. If the user has excluded the application, for example with `--exclude`, the failure does
- * not fail the plan, unless the change itself breaks an application that worked.
+ * Reports a render failure. If the user has excluded the application, for example with `--exclude`, the plan can still
+ * pass. The exclusion is ignored if the change itself breaks an application that worked.
  */
 function report({ findings, atBase }: Context, { exclusion }: ReleaseChange, failure: RenderFailure): void {
   const worked = atBase.breaksBase || (atBase.render !== undefined && !(atBase.render instanceof RenderFailure));
@@ -80,7 +77,8 @@ export function applyExclusion({ cause, message }: Gap, exclusion: Exclusion): G
   if (isExcluded) return { cause: "Limitation", message: `${name} is excluded from the check: ${message}` };
   if (cause === "Broken") return { cause, message: `${message}. Repair ${name}, or ${describeExclusion(exclusion)}` };
   if (cause !== "Unavailable") return { cause, message };
-  // Write NAME instead of the real name, so that the Releases of one outage share an entry in the summary.
+  // Write NAME instead of the real name. All Releases that an outage affects then get the same message, and the summary
+  // lists it once.
   const remedy = describeExclusion({ ...exclusion, name: "NAME" });
   return { cause, message: `${message}. If the application stays unavailable, ${remedy}` };
 }

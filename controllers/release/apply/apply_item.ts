@@ -43,8 +43,8 @@ export interface ApplyContext {
   /** Whether to leave the remaining items unsent. */
   shouldYield?(): boolean;
   /**
-   * The Render (snapshot of manifests) being applied. If it is set, and the apply removes a key whose value the chart
-   * had generated from a Secret, such as a random password, that value is saved in a second Secret.
+   * The Render (snapshot of manifests) being applied. Setting it protects generated values, such as a chart's random
+   * password. If the apply removes such a value from a Secret, the value is saved in a second Secret.
    */
   render?: AppliedRender;
   /** Awaited before an object is deleted for recreation. */
@@ -106,8 +106,8 @@ export async function applyItem(
           owner: outcome.owner,
         };
       case "terminating":
-        // A Release that is paused while it is being deleted stays until a user acts. Count its manifest as applied, so
-        // that it does not block the other manifests of this apply.
+        // Count the manifest as applied if its object is a Release that is both paused and terminating. That deletion
+        // finishes only after a user acts, so waiting for it would block the other manifests.
         if (item.group === GROUP && item.kind === "Release" && isDeletionPaused(outcome.live as unknown as Release)) {
           return { state: "accepted", change: "unchanged", modified: false };
         }

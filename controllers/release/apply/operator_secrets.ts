@@ -72,9 +72,9 @@ export function createOperatorWaits(ctx: Context): (item: ApplyItem) => Promise<
 }
 
 /**
- * Whether the previous rollout timed out waiting for the same update of the operator's Secret. That is inferred from
- * the workload's `annotation`, a digest of the Secret's definition, being the same in both rollouts. A rollback between
- * the two undoes the update, so the result is then false.
+ * Whether the previous rollout timed out while it waited for the Secret update that this rollout needs. The workload's
+ * `annotation` holds a digest of the Secret's definition, so equal digests mean that both rollouts need one update. The
+ * result is false if there was a rollback in between, because the rollback has undone the update.
  */
 async function hasFailedWith(ctx: Context, item: ApplyItem, { annotation }: ConfigRead): Promise<boolean> {
   const { release, rendered, status: { history = [] } } = ctx;
@@ -85,8 +85,7 @@ async function hasFailedWith(ctx: Context, item: ApplyItem, { annotation }: Conf
 }
 
 /**
- * Returns the change that an operator has yet to act on, for an object such as an ExternalSecret. Returns undefined if
- * the operator has acted on the object's last change.
+ * Returns the last change of an operator's object, such as an ExternalSecret, if the operator has not processed it yet.
  */
 async function findPendingChange(
   ctx: Context,

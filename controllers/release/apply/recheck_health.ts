@@ -58,8 +58,8 @@ export async function recheckHealth(
     const live = await getLive(target, resource, toObjectKey(item), signal);
     // Only the health loop knows whether a deleted Job had completed.
     if (!live && runsToCompletion(item)) return true;
-    // If some Pods are on lost nodes, trust the recorded result as long as it is for the object's current generation.
-    // Only the health loop knows about those Pods, so the assessment below would miss them.
+    // Only the health loop knows about Pods on lost nodes, so the assessment below would miss them. If the object has
+    // such Pods, trust the health loop's result, provided that it is for the object's current generation.
     const lost = assessed.find((entry) => entry.pods?.lost && entryId(entry) === id)?.pods?.lost;
     if (lost) return lost.generation === live?.metadata.generation;
     const { state, hasOutdatedPods, isPromoting } = await assessOnTarget(target, live, health);

@@ -1,8 +1,9 @@
 /**
- * Saves the generated keys, such as passwords, that a rollout removes from a Secret, because a database or volume may
- * still need them. They are copied to a second Secret, which no workload refers to. The PersistentVolumeClaims with the
- * data own that copy, so Kubernetes deletes it with them. If the data is outside the cluster, the original Secret owns
- * the copy.
+ * Saves the generated keys, such as passwords, that a rollout removes from a Secret. A database or volume may still
+ * need them. The keys are copied to a second Secret, which no workload refers to.
+ *
+ * The owners of that copy are the PersistentVolumeClaims that hold the data, so Kubernetes deletes the copy with them.
+ * If the data is outside the cluster, the owner is the original Secret.
  * @module
  */
 import { type Release, SECRETS } from "../../../shared/api/mod.ts";
@@ -84,8 +85,8 @@ export async function saveRemovedKeys(ctx: Context, live: Unstructured, manifest
 }
 
 /**
- * Deletes each backup value that {@link saveRemovedKeys} has made, if the applied Secret has the same key and value.
- * Call it after an apply.
+ * Removes a key from the copy that {@link saveRemovedKeys} has made, once the original Secret has that key again with
+ * the same value. Call it after an apply.
  */
 export async function dropRestoredKeys(
   ctx: Context,
@@ -119,8 +120,8 @@ async function findGeneratedKeys(
 ): Promise<Map<string, string>> {
   const { renders = [], renderRef: appliedRef } = release.status ?? {};
   const keys = new Map<string, string>();
-  // If another Release applied the Secret, treat every key as generated. The stored manifests that would tell which
-  // keys were generated have been deleted with that Release.
+  // If another Release applied the Secret, treat every key as generated. Only that Release's Renders would show which
+  // keys were generated, and they were deleted with it.
   if (isInherited(live, release) && (await tryGetRender(client, release.metadata, renderRef))?.clusterValues) {
     return new Map(secretData(live).keys().map((key) => [key, renderRef]));
   }

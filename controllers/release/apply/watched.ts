@@ -33,8 +33,8 @@ export function findWatched(target: Target, item: ApplyItem): { object: Unstruct
 }
 
 /**
- * Whether the live object may belong to a Release. It is false only if a watch shows that the object is missing or has
- * no owner label.
+ * Whether the live object may belong to a Release. It returns false if a watch shows that the object is missing or has
+ * no owner label. Without a watch, it returns true.
  */
 export function mayHaveOwner(target: Target, item: ApplyItem): boolean {
   const watched = findWatched(target, item);

@@ -59,7 +59,10 @@ export class ApplyCache {
   restore: RetryState = { attempts: 0, dueAt: 0 };
   /** Inputs that were rendered and fully applied. While they stay the same, the Render is not loaded. */
   settled: { inputs: string; renderRef: string } | undefined;
-  /** The Render and generation for which `recordOverwrites` found nothing, so that it need not check them again. */
+  /**
+   * A Render's name and the Release's generation. With this pair, the first rollout changes no object that an earlier
+   * Release has left on the cluster. The controller skips that check until the pair changes.
+   */
   overwritesNothing: string | undefined;
   /** `Target.epoch` at the last apply. */
   epoch: number | undefined;
@@ -71,7 +74,7 @@ export class ApplyCache {
   /** Whether the last reconcile stopped before it had applied all objects, only to free its worker. */
   hasYielded = false;
 
-  /** Whether the cached results belong to this apply and can be reused. */
+  /** Whether the cached results are for this Render and Release generation. The scope `All` never reuses them. */
   isFor(release: Release, renderRef: string, { scope }: ApplyPlan): boolean {
     return scope !== "All" && this.#applyId === identifyApply(release, renderRef);
   }

@@ -15,9 +15,7 @@ export class PruneCache {
   handover: { since: number; reported: boolean } | undefined;
   /** The IDs of the entries that the uninstall identified by `uninstallId` has removed. */
   removed = { uninstallId: "", ids: new Set<string>() };
-  /**
-   * The IDs of the inventory entries whose objects other Releases took over while this Release's uninstall was waiting.
-   */
+  /** The inventory IDs of the objects that moved to other Releases while this Release was waiting to uninstall. */
   readonly handedOver = new Set<string>();
   /** Entries recovered from owner labels because the inventory was missing at finalization. */
   recovered: ManagedEntry[] | undefined;

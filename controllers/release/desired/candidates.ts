@@ -78,9 +78,8 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (source instanceof Blocked) return source;
   // A remote that is not fixed to one version can change with any fetch, even if the source's artifact does not.
   if (!source.remotes?.some(({ dependency }) => isMovingRemote(dependency))) waitingForCharts.delete(keyOf(release));
-  // Read the values again if an earlier reconcile stopped before reading them, because they may have changed unnoticed.
-  // A Release that updates a ConfigMap or Secret normally waits for the Releases that read it, but not for blocked
-  // ones.
+  // Reread the ConfigMaps and Secrets with the values if an earlier reconcile was blocked before it read them. A
+  // Release that updates such an object does not wait for blocked readers, so this Release may have missed an update.
   const wasBlocked = listReferences(status).some(({ version }) => version === UNREAD);
   const inputs = await renderer.loader.read(release, target, {
     refresh,

@@ -28,7 +28,10 @@ export function computeWarnings(ctx: Uses<"release" | "status">, desired: Desire
   ];
 }
 
-/** Returns the warnings of {@link computeWarnings} that also apply to a Release with `observeOnly`. */
+/**
+ * Returns the warnings about the manifests: notes from rendering, skipped install hooks, and differences from Argo CD.
+ * They also apply to a Release with `observeOnly`.
+ */
 export function computeRenderWarnings(
   { release, status }: Uses<"release" | "status">,
   { rendered, objects }: Pick<DesiredState, "rendered" | "objects">,

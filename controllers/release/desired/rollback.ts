@@ -69,8 +69,8 @@ export function withoutMovedObjects({ release, peers }: Uses<"release" | "peers"
 }
 
 /**
- * Returns the Secret values that the chart read from the cluster when it produced `rendered`, and that may have been
- * rotated since then.
+ * Returns the Secret values in `rendered` that may be stale. The chart read them from the cluster, and they may have
+ * been rotated since then.
  */
 async function selectStaleValues(
   ctx: Uses<"release" | "status" | "renderer" | "syncRequest">,
@@ -81,13 +81,13 @@ async function selectStaleValues(
   if (history.some(({ action }, at) => action === "Rollback" && history[at - 1]?.renderRef === renderRef)) {
     return clusterValues;
   }
-  // No value is stale if the manifests are new or a user has requested a sync, because the chart has then just read the
-  // cluster.
+  // All values are current if the manifests are new or a user has requested a sync. In both cases, the chart has just
+  // read the cluster.
   const isFresh = renderRef !== activeRender(ctx.status)?.renderRef || isReapplyRequested(ctx);
   if (isFresh || !appliedRef || clusterValues.length === 0) return [];
   if (renderRef === appliedRef) return clusterValues;
-  // The rollout is unfinished. Do not count a value that it changes as stale, because the live Secret may still have
-  // the old value, which would then replace the new one.
+  // The rollout is unfinished, so skip the values that this rollout changes. The live Secret may still have the old
+  // value, which must not replace the new one.
   const applied = await ctx.renderer.loadContent(ctx.release, appliedRef);
   return clusterValues.filter((value) =>
     readValue(rendered.objects, value) === readValue(applied?.objects ?? [], value)
@@ -97,8 +97,8 @@ async function selectStaleValues(
 /**
  * Returns the rendered objects with current Secret values. Each value that the chart once read from the cluster is
  * replaced with the live one.
- * @param isRestored whether the objects are earlier manifests that a rollback or `convoy pin` has selected. If so, a
- * workload whose ConfigMaps and Secrets stay the same keeps its live checksum annotations, so that it does not restart
+ * @param isRestored true if a rollback or `convoy pin` has selected these earlier manifests. A workload then keeps its
+ * live checksum annotations unless its ConfigMaps or Secrets change. That avoids a needless restart
  */
 export async function keepLiveValues(
   ctx: Uses<"release" | "status" | "client" | "renderer" | "syncRequest">,

@@ -101,8 +101,8 @@ function waitForDeletion(
 }
 
 /**
- * Whether the object of an earlier run is running and within its timeout. It is then not deleted, because an
- * interrupted migration may be unrecoverable.
+ * Whether an earlier run of the hook is still active and within its timeout. The caller then does not delete the hook's
+ * object, because an interrupted migration may be unrecoverable.
  */
 async function isStillRunning(ctx: HookContext, found: LiveObject): Promise<boolean> {
   const { live } = found;
@@ -113,8 +113,8 @@ async function isStillRunning(ctx: HookContext, found: LiveObject): Promise<bool
 }
 
 /**
- * Whether a hook of a custom kind is running: its controller has written a status, and neither that status nor the
- * hook's record in the inventory shows that it has ended.
+ * Whether a hook of a custom kind is running. It counts as running once its controller has written a status. It has
+ * ended when that status says so, or when its record in the inventory does.
  */
 function isCustomRunActive({ inventory, operation: { now } }: HookContext, { key, live }: LiveObject): boolean {
   const hasEnded = recordedHooks(inventory()).some((record) =>

@@ -145,8 +145,8 @@ export async function checkOwnershipBeforeHooks(
   if (!(isFirst || isMoving) || !hooks.some(({ phase }) => phase === "PreApply" || phase === "Sync")) return;
   const others = peers.list(release, true);
   const listed = new Set(others.flatMap((peer) => peer.entries().map(entryId)));
-  // Check the objects that are in another Release's inventory. In a first rollout, also check any other object that may
-  // have an owner label, because it may belong to a Release that no longer exists and so has no inventory.
+  // Check the objects that are in another Release's inventory. In a first rollout, also check every object that may
+  // have an owner label. Its owner may be a deleted Release, which has no inventory.
   const candidates = items.filter((item) =>
     !isContainerKind(item.object) && (listed.has(item.id) || (isFirst && mayHaveOwner(ctx.target, item)))
   );

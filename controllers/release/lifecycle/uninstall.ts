@@ -50,8 +50,9 @@ export async function uninstall(
 }
 
 /**
- * While the Release's deletion is postponed, transfers ownership of each object that another Release now also renders
- * to that Release. The objects stay in this Release's inventory, so that it gets them back if its removal is reverted.
+ * Transfers each object that another Release now also renders to that Release. This runs while this Release's
+ * ReleaseSet or parent has postponed deleting it. The objects stay in this Release's inventory, so it gets them back if
+ * a user reverts the commit that removed it.
  */
 export async function handOverBeforeDeletion(ctx: ReconcileContext): Promise<void> {
   const { release, pruneCache } = ctx;
@@ -68,8 +69,8 @@ function omitHandedOver({ pruneCache }: Uses<"pruneCache">, entries: readonly Ma
 }
 
 /**
- * Transfers ownership of each object that another Release now also renders to that Release. This cannot wait for the
- * uninstall, because the uninstall may itself be waiting for those Releases.
+ * Hands objects over before the uninstall. If another Release now also renders an object, that Release becomes its
+ * owner. This must happen first, because the uninstall may be waiting for the new owners.
  */
 async function handOverClaimed(ctx: UninstallContext, entries: readonly ManagedEntry[]): Promise<void> {
   const records = recordedHooks(ctx.inventory());

@@ -56,8 +56,9 @@ export const manageMode: Mode<Subject> = {
       target: subject.cluster.target,
     });
     if (invalid) return invalid;
-    // Record `status.overwrites`, the changes that need a manual sync, before checking whether the rollout may start. A
-    // user can then review all Releases at once, including those that still wait for other Releases.
+    // `status.overwrites` lists the objects of an earlier Release that this rollout would change, which takes a manual
+    // sync. Record it before the gates below can hold the rollout. A user can then review all Releases at once,
+    // including those that still wait for other Releases.
     const status = await recordOverwrites(ctx, subject);
     if (status instanceof Blocked) return status;
     ctx.status = status;

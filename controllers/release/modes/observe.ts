@@ -97,8 +97,8 @@ export async function continueObservation(ctx: ReconcileContext, blocked: Blocke
 }
 
 /**
- * Reports a render as "Not compared" instead of failed, if it only lacks a Secret that a read-only Cluster hides. The
- * user has chosen to withhold the Secret, so the application has not failed.
+ * Reports "Not compared" instead of a failure if the render failed because a read-only Cluster denies access to a
+ * Secret. The user has chosen to withhold Secrets, so the application itself has not failed.
  */
 function excuseUnreadableSecret(
   { release, clusters }: ReconcileContext,

@@ -19,8 +19,8 @@ import { isStaleChild } from "../../../shared/release/peers/peers.ts";
 import type { Uses } from "../context.ts";
 
 /**
- * Like `removeObject`, except for a Release that is paused (`spec.suspend`) and so could not uninstall its objects.
- * Such a Release is not deleted yet, but gets an annotation that says that its deletion is postponed.
+ * Removes an object with `removeObject`, unless it is a paused Release (`spec.suspend`) with objects to uninstall. Such
+ * a Release cannot uninstall them while it is paused, so it only gets an annotation that postpones its deletion.
  */
 export const removeOrPostpone: typeof removeObject = async (target, resource, key, release, options) => {
   const isChild = resource.group === GROUP && resource.kind === RELEASES.kind;
@@ -37,11 +37,10 @@ export function postponeDeletion(client: KubeClient, child: Release): Promise<vo
 }
 
 /**
- * Cancels a postponed deletion, by removing the annotation, if the Release or ReleaseSet that manages this Release
- * wants it again.
- * @returns the delay in ms until the next check. Polling is needed because that manager can be reconciled by another
- * controller shard. The delay is 1 after the annotation is removed, because the reconcile's copy of the Release is then
- * outdated
+ * Cancels this Release's postponed deletion if its parent Release or ReleaseSet wants to keep it again. It does so by
+ * removing the annotation.
+ * @returns the delay in ms until the next check. This polls because another controller shard may reconcile the parent.
+ * After a cancellation the delay is 1, because the reconcile's copy of the Release is then outdated
  */
 export async function reviewPostponedDeletion(
   { release, peers, client }: Uses<"release" | "peers" | "client">,

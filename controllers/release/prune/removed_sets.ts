@@ -73,8 +73,8 @@ export async function deleteSets(
   // Write the inventory first and delete the sets last, so that a crash at any point leaves no Release untracked.
   const entries = [...managedEntries(ctx.inventory()), ...members.map(({ entry }) => entry)].map(toMembershipEntry);
   await membershipWriter.run({ writer, release, inventory: ctx.inventory(), entries });
-  // The parent's own client refuses to write Releases that the parent has not created. The unconfined client allows it,
-  // and still acts as the parent's ServiceAccount.
+  // Use the unconfined client, because `target.client` refuses to write Releases that this parent Release has not
+  // created. The unconfined client still acts as the parent's ServiceAccount.
   const { client } = target.unconfined!;
   const failures: string[] = [];
   await forEachLimit(members, async ({ entry, release: member }) => {

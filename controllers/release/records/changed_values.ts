@@ -1,6 +1,6 @@
 /**
- * For a Release with `observeOnly`, finds the ConfigMaps and Secrets that its new manifests change or remove, and that
- * other Releases read values from.
+ * Finds the ConfigMaps and Secrets that the new manifests of a Release with `observeOnly` change or remove. An object
+ * counts only if a Release reads values from it.
  * @module
  */
 import type { ChangedValues } from "../../../shared/api/history/mod.ts";
@@ -19,8 +19,8 @@ import { hasValueReaders } from "../status/value_readers.ts";
 const CLOCK_SKEW_MS = 3_000;
 
 /**
- * Lists the ConfigMaps and Secrets that differ between the previous Render and the new one, and that a Release reads
- * values from. Call it before the previous Render is deleted.
+ * Lists the ConfigMaps and Secrets that differ between the previous Render and the new one. An object is listed only if
+ * a Release reads values from it. Call this before the previous Render is deleted.
  * @param keys the objects of the new Render
  */
 export async function listChangedValues(
@@ -45,7 +45,8 @@ export async function listChangedValues(
     const isSame = (other: KubeObject | undefined): boolean =>
       data && other ? hasSameData(readObjectData(other, kind === "Secret"), data, undefined) : !data && !other;
     if (isSame(findOld(key))) continue;
-    // Read the live object, because Argo CD or Flux may have applied the commit before Convoy saw it.
+    // `since` is the earliest time at which the live object can have got its new data. Read the object to find that
+    // time, because Argo CD or Flux may have applied the commit before Convoy saw it.
     const request = target.client.get(DATA_RESOURCES[kind], { namespace, name }, { ...impersonation(release), signal });
     const live = await ignoreForbidden(ignoreNotFound(request));
     // A deleted object has no timestamp, so estimate the time of deletion. Use the time at which the `InSync` condition

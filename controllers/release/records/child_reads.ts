@@ -25,7 +25,7 @@ const ARTIFACT_POLL_MS = 5_000;
 
 interface RecordedReads {
   childReads: ReleaseStatus["childReads"];
-  /** The delay in ms before another reconcile has to compute `childReads` again. */
+  /** Set if `childReads` must be computed again later. It is the delay in ms. */
   requeueAfter?: number | undefined;
 }
 
@@ -42,8 +42,9 @@ export async function recordChildReads(ctx: ReconcileContext): Promise<number | 
 }
 
 /**
- * Computes `status.childReads`. In the first `HEAD_START_MS` of a rollout, it returns the old value and asks for a
- * requeue. A rollout that applies its manifests within that time needs no prediction, which saves reading the files.
+ * Computes `status.childReads`, the Git files that each child will read once its new manifest is applied. That is
+ * expensive, and unnecessary if the rollout applies the children quickly. So in the first `HEAD_START_MS` of a rollout,
+ * this returns the old value and asks for a requeue.
  */
 async function findChildReads(ctx: ReconcileContext, status: ReleaseStatus): Promise<RecordedReads> {
   const { release, renderer, repositories, artifacts, now } = ctx;
@@ -66,8 +67,8 @@ async function findChildReads(ctx: ReconcileContext, status: ReleaseStatus): Pro
   const load = async (name: string | undefined): Promise<Manifests> =>
     indexManifests(release, (name ? await renderer.loadContent(release, name) : undefined)?.objects ?? [], new Set());
   const manifests = await load(renderRef);
-  // Compare each child's new manifest with every earlier version that may be live. There can be several, because an
-  // unfinished rollout may or may not have applied its version.
+  // Compare each child's new manifest with every earlier version that could be live. If a new Render waits behind an
+  // unfinished rollout, the child can have its manifest from that rollout or from the last fully applied Render.
   const earlier = isApplied ? [history!.at(-2)?.renderRef] : [applied, ...next && last ? [last.renderRef] : []];
   const previous = await Promise.all(earlier.map(load));
   const predictor = new ReadPredictor(ctx, use, repository, manifests);

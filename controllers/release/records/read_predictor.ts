@@ -32,13 +32,14 @@ import { parseEntryId } from "../../../shared/status/inventory/mod.ts";
 import type { ReconcileContext } from "../context.ts";
 import { indexManifests, type Manifests } from "../status/manifest_differences.ts";
 
-/** A child can apply further Releases, which can do the same. This is the number of such levels that are rendered. */
+/** The maximum number of nesting levels to render when Releases apply further Releases. */
 const MAX_DEPTH = 5;
 
 /**
- * What a child Release or ReleaseSet reads. `releases` has the Release itself, or those that the ReleaseSet generates,
- * keyed by the settings that select their files. `paths` has the other paths, such as the files from which a ReleaseSet
- * gets its list of applications.
+ * Describes what a child Release or ReleaseSet reads.
+ * - `releases` has the Release itself, or the Releases that the ReleaseSet generates. Each key is made of the settings
+ *   that select the Release's files.
+ * - `paths` has the other paths, such as the files that define a ReleaseSet's list of applications.
  */
 interface Expansion {
   releases: Map<string, Release>;
@@ -52,13 +53,13 @@ interface Expansion {
 export class ReadPredictor {
   readonly #hub = new HubChanges();
   readonly #view: HubView;
-  /**
-   * The Releases below the current child that apply further Releases and were already rendered, so that none is
-   * rendered twice.
-   */
+  /** The nested parent Releases that were already rendered for the current child. Each is rendered only once. */
   readonly #parents = new Set<string>();
 
-  /** @param use the parent Release, or a copy whose source is its Helm values repository if that is `repository` */
+  /**
+   * @param use the parent Release. If `repository` holds the parent's Helm values, pass a copy of the parent that has
+   * `repository` as its source
+   */
   constructor(
     private readonly ctx: ReconcileContext,
     private readonly use: Release,
@@ -71,8 +72,9 @@ export class ReadPredictor {
   }
 
   /**
-   * Returns the paths that a child reads under its new `manifest`, omitting those that are not new. A Release's paths
-   * are omitted if all of the child's `previous` manifests yield a Release with the same settings for selecting files.
+   * Returns the paths that a child starts to read with its new `manifest`. `previous` has the child's manifests that
+   * may be live. If a Release has the same source and file settings in `manifest` and in all of those, its paths are
+   * not new.
    * @throws ArtifactError
    */
   async listNewReads(id: string, manifest: Unstructured, previous: (Unstructured | undefined)[]): Promise<string[]> {
@@ -97,9 +99,9 @@ export class ReadPredictor {
   }
 
   /**
-   * Given the key of a GitRepository that a child uses, returns the GitRepository whose fetched files can stand in for
-   * it. Returns undefined if the child's repository follows another branch than the parent's. If no GitRepository has
-   * that key, it returns the parent's.
+   * Returns the GitRepository that provides the files for a child's source, whose key is `key`. This is normally the
+   * parent's GitRepository, even if `key` is unknown. Returns undefined if the child and the parent follow different
+   * branches.
    */
   #findRepository(key: string): GitRepository | undefined {
     const { repository } = this;
@@ -156,8 +158,8 @@ export class ReadPredictor {
     const { directories = [], files: patterns = [] } = spec?.items?.git ?? {};
     const items = [...directories, ...patterns].map(toFixedPath);
     const path = toFixedPath(getString(template, "source", "git", "path") ?? ".");
-    // A template path with an expression in its first folder is reduced to ".", the whole repository. Omit it if
-    // `spec.items.git` has patterns, such as `apps/*`, because those are more specific.
+    // If the template's path starts with a `${{ }}` expression, `path` is ".", which means the whole repository. In
+    // that case, prefer the patterns in `spec.items.git`, such as `apps/*`, if there are any.
     const isNamed = getField(template, "source", "git") !== undefined && (path !== "." || items.length === 0);
     return { specs: [...specs, template], paths: [...items, ...isNamed ? [path] : []] };
   }
@@ -203,7 +205,7 @@ export class ReadPredictor {
     const render = async (): Promise<readonly Unstructured[]> => {
       const values = getValuesUse(release) && { values: artifact };
       const loaded = await loadSource({ ...ctx, release }, { artifact, path, ...values });
-      // Use a new loader, because the renderer's own would start watches.
+      // Use a new loader, because `ctx.renderer.loader` would start watches for the values that this child reads.
       const inputs = await new RenderInputLoader(ctx.client, ctx.clock).read(release, target, {});
       if (loaded instanceof Blocked || inputs instanceof Blocked) return [];
       const rendered = await ctx.renderer.render(release, loaded, { inputs, target, signal: ctx.signal });

@@ -31,8 +31,9 @@ const searches = new WeakMap<Target, Search>();
 type Context = Uses<"release" | "target" | "signal" | "inventory" | "clock">;
 
 /**
- * Like {@link findUntracked}, but uses the cluster's shared search. The Release must not have changed its cluster since
- * the restore.
+ * Finds the live objects that have the Release's owner label but are missing from its inventory. All Releases of a
+ * cluster share one search for the kinds to list, so call this only if the Release has applied nothing since the
+ * restore.
  */
 export async function findUntrackedAfterRestore(ctx: Context): Promise<Recovery> {
   const { metadata, spec } = ctx.release;

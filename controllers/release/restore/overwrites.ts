@@ -1,7 +1,9 @@
 /**
- * Finds what a new Release would overwrite in the objects that an earlier Release of the same name has left on the
- * cluster, for example because Convoy's store was lost. A user must review these changes, because only the earlier
- * Release knew whether the source's current version had been rolled back or was being kept from rolling out.
+ * Finds the live objects that a new Release would overwrite, if they belong to an earlier Release of the same name.
+ * Such objects remain on the cluster if Convoy's store was lost, for example.
+ *
+ * A user must review the changes. The earlier Release may have rolled back or held back the source's current version,
+ * and the new Release cannot know that.
  * @module
  */
 import {
@@ -26,9 +28,9 @@ import type { Uses } from "../context.ts";
 const MAX_OBJECTS = 5;
 
 /**
- * Returns the status with `overwrites`, which lists the objects of an earlier Release that the rendered manifests would
- * change. The check whether a rollout needs a manual sync reads that field. Returns `Blocked` if the owner of an object
- * cannot be read because of a transient error.
+ * Returns the status with the field `overwrites`. It lists the objects of an earlier Release that the rendered
+ * manifests would change. The controller uses that field to decide whether the rollout needs a manual sync. Returns
+ * `Blocked` if a transient error prevents reading an object's owner.
  * @throws TargetError, TransportError if the target cluster cannot be reached
  */
 export async function recordOverwrites(
@@ -57,8 +59,8 @@ export async function recordOverwrites(
     return rest;
   }
   const { approval } = status;
-  // When overwrites are first found, an existing approval stays valid only if its sync request named a revision or a
-  // Render. Any other approval may have been given before the user could see the overwrites.
+  // When overwrites are first found, revoke an existing approval, because the user may have given it without seeing
+  // them. Keep the approval if its sync request named a revision or a Render.
   const isUnnamed = approval && !overwrites &&
     !release.metadata.annotations?.[SYNC_APPROVES]?.startsWith(`${approval.request} `);
   return {
@@ -95,8 +97,8 @@ async function hasFormerOwner(
       if (live && !live.metadata.deletionTimestamp && checkOwnership(live, release) === "former") isFound = true;
     } catch (error) {
       if (!isRejection(error)) throw error;
-      // Block only on a transient error for a built-in kind. The apply reports a permanent error, and a custom kind can
-      // depend on a webhook that this Release has yet to install.
+      // Block the rollout only on a transient error for a built-in kind. Ignore a permanent error, because the apply
+      // will report it. Ignore a custom kind, because reading it may need a webhook that this Release installs later.
       if (error instanceof StatusError && isTransient(error) && !item.group.includes(".")) {
         failure = new Rejected(`Cannot read ${formatObjectRef(item)}: ${error.message}`, error);
       }

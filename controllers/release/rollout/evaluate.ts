@@ -35,7 +35,7 @@ export interface RolloutEntry extends EntryKey, Pick<InventoryEntry, "isPromotin
   degradedBeforeRollout?: boolean;
   /** Whether the workload counts as healthy only because it is unchanged and no worse than before. */
   isTolerated?: boolean;
-  /** A message that names the nodes that have Pods of this workload and have stopped reporting. */
+  /** Set if Pods of this workload are on nodes that have stopped reporting. The message names those nodes. */
   lostNodes?: string;
 }
 

@@ -162,7 +162,8 @@ function describeApplied(
   }
   if (blocked) return blocked;
   if (!summary.complete || pending.length + held.length === 0) return summary;
-  // Do not say "to be deleted" while the rollout waits, because the deletion guard may still keep some of the objects.
+  // Do not say "to be deleted" while the rollout waits for hooks or objects. The prune step checks for volumes and
+  // objects in use, so it may still keep some of the removed objects.
   const label = next.do === "wait" ? "removed from the Render" : "to be deleted";
   const message = [
     summary.message,

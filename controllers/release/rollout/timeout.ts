@@ -8,9 +8,11 @@ import type { Uses } from "../context.ts";
 import type { Wave } from "./evaluate.ts";
 
 /**
- * Returns the rollout's timeout in ms, which is normally `spec.timeout`. It is longer if the Release was converted from
- * an Argo CD or Flux object that had no timeout. `spec.timeout` then counts from the end of the latest wave, and does
- * not expire while all unhealthy objects are progressing without a Pod failure. `getExtendedLimit` caps the total.
+ * Returns the rollout's timeout in ms, which is normally `spec.timeout`.
+ *
+ * A Release gets more time if it was converted from an Argo CD or Flux object without a timeout, and `spec.timeout` has
+ * its default. The timeout then counts from the end of the latest wave. It also starts over while all unhealthy objects
+ * are progressing and no Pod fails. The total cannot exceed `EXTENDED_LIMIT_MS`.
  */
 export function getRolloutTimeout(
   { release, status, now, inventory }: Uses<"release" | "status" | "now" | "inventory">,

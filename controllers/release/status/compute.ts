@@ -183,8 +183,8 @@ export function hasChildren(release: Release, inventory: ReleaseInventory | unde
  */
 function recordRollout(builder: StatusBuilder, rollout: RolloutResult | undefined): void {
   const { status, release } = builder;
-  // Overwrite these fields even if there is no rollout. `unconfirmedSets` tells a user who confirms a blocked prune
-  // which ReleaseSets will be deleted, so it must not keep any that the `Applied` condition no longer lists.
+  // Update these fields even if this reconcile ran no rollout, which clears them. Otherwise `unconfirmedSets` could
+  // still list ReleaseSets to delete when the `Applied` condition no longer asks the user to confirm that.
   status.unconfirmedSets = rollout?.unconfirmedSets;
   status.isPruning = rollout?.isPruning;
   if (!rollout) return;
@@ -212,9 +212,9 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult | undefine
   status.renderRef = completed.renderRef;
   // A stored Render says nothing about the submodules of the revision that follows it.
   const submodules = completed.source?.digest === undefined ? pickSubmodules(status.source) : {};
-  // A rollback ends when the Release applies its source again, which sets `source.digest`. If the bad commit was
-  // reverted, that happens without a new rollout, so the rollback is ended here. Keep only its ID, so that pinning the
-  // Release to a Render later is not mistaken for the same rollback.
+  // End a rollback once the Release has applied its source again, which sets `source.digest`. If a user reverts the bad
+  // commit, the manifests already match and no new rollout starts, so nothing else would end the rollback. Keep only
+  // the rollback's ID, so that a later `convoy pin` is not mistaken for a part of this rollback.
   const stored = status.source?.rollback;
   const rollback = stored && (completed.source?.digest === undefined ? stored : { id: stored.id });
   status.source = completed.source && { ...completed.source, ...submodules, ...rollback && { rollback } };

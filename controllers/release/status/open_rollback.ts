@@ -29,14 +29,14 @@ export function recordRollback({ release, status, wallTime }: StatusBuilder): vo
   if (added.length === 0) return;
   const undone = [...known, ...added].slice(0, MAX_UNDONE);
   const id = `${history.at(-1)!.startedAt} ${undone[0]!.renderRef}`;
-  // Drop `source.digest` already, so that the status shows that the Release no longer follows its source, even if the
-  // rollback is never applied completely.
+  // A missing `source.digest` shows that the Release no longer follows its source. Omit it from the start of the
+  // rollback, because the rollback may never be applied completely.
   status.source = { ...pickRevisions(source), ...pickSubmodules(source), rollback: { id, undone } };
 }
 
 /**
- * Removes `status.source.rollback`. Call it when the Release's spec, rather than a pin, yields a Render that differs
- * from that of the previous rollout.
+ * Removes `status.source.rollback`. Call it when a rollout uses a different Render than the previous rollout, and that
+ * Render comes from the Release's spec rather than from a pin.
  */
 export function forgetRollback({ status }: StatusBuilder): void {
   if (!status.source?.rollback) return;

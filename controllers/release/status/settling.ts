@@ -17,8 +17,8 @@ export function markSettling(
 }
 
 /**
- * Sets `isSettling` on the successful rollouts in the history that `recordEarlyCrash` would still mark as failed if
- * their Pods crashed. A success that the previous status showed without `isSettling` never gets it.
+ * Sets `isSettling` on each successful rollout in the history whose new Pods, or those of an earlier rollout, are still
+ * watched for an early crash. It skips a rollout that `before` has already reported as a final success.
  */
 function markRollouts(
   before: ReleaseStatus,

@@ -85,8 +85,8 @@ export async function addMissingVersions(
     return status;
   }
   const hasOverrides = status.appliedOverrides !== "none";
-  // Give up if `spec.mutations` or the suspension has changed since the last apply, because the applied manifests
-  // cannot be reconstructed then. The next apply records the versions.
+  // Give up if the user has changed `spec.mutations`, or suspended or resumed the Release, since the last apply. The
+  // applied manifests cannot be reconstructed then. The next apply records the versions.
   if (hasOverrides && status.appliedOverrides !== overridesDigest(release, wallTime)) return status;
   const rendered = await renderer.load(release, row, {});
   if (rendered instanceof Blocked) return status;

@@ -98,8 +98,9 @@ async function describeOutdatedReader(ctx: ReaderContext, target: Target): Promi
     if (uid === release.metadata.uid || deletionTimestamp) continue;
     for (const reference of listReferences(reader.status)) {
       const { kind, name, clusterNamespace, supplier = "" } = reference;
-      // If the reader's status says that it has not read this ConfigMap or Secret, use the version that its latest
-      // reconcile has read. That reconcile may have just read the old data, and be about to report a success with it.
+      // The reader is the Release or ReleaseSet that takes values from this ConfigMap or Secret. A Release's status can
+      // still say `UNREAD` although its running reconcile has read the object. Use the version that it has read,
+      // because it may be about to report a success with the old data.
       const read = reader.kind === "Release" ? ctx.valueReads.get(keyOf(reader)) : undefined;
       const { version } = reference.version === UNREAD && read?.get(formatReference(reference)) || reference;
       const location = locate(reader, reference);

@@ -75,9 +75,9 @@ export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory
 }
 
 /**
- * Whether an object's Pods were in the phase `Settling`, in which a crash still fails the rollout, and have changed in
- * a way that affects `markSettling`. Entering that phase needs no check here, because the object's health state changes
- * at the same time.
+ * Whether an object's Pods have changed in a way that can alter `isSettling` in the Release's status. Pods are in the
+ * phase `Settling` while a crash would still fail the rollout. Entering that phase does not count: the object's health
+ * state changes at the same time, which already triggers a reconcile.
  */
 function hasSettled(before: InventoryEntry["pods"], after: InventoryEntry["pods"]): boolean {
   if (before?.phase !== "Settling") return false;

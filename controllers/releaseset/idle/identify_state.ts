@@ -9,8 +9,8 @@ import type { ClusterStatus, SourceStatus } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 
 /**
- * The status fields of a source that an idle set does not read. A set reads `handledSyncRequests` only while it has a
- * pending sync request, and then it polls instead of being idle.
+ * A change of these status fields of a source does not affect an idle set. `handledSyncRequests` matters only while a
+ * set has a pending sync request, and such a set polls instead of being idle.
  */
 const SOURCE_FIELDS: (keyof SourceStatus)[] = ["lastFetchTime", "handledSyncRequests"];
 const CLUSTER_FIELDS: (keyof ClusterStatus)[] = ["releases", "untracked", "lastProbeTime", "handledSyncRequest"];

@@ -1,7 +1,9 @@
 /**
  * Decides how long a ReleaseSet can go without a reconcile. `IdleSets` notices changes in the informer caches. This
- * module checks what else can change a reconcile's result: the current time, the readability of source artifacts, and
- * the state that the controller keeps in memory for the set.
+ * module covers the other inputs of a reconcile:
+ * - the current time
+ * - whether the source artifacts can be read
+ * - the controller's in-memory state for the set
  * @module
  */
 import { clusterKey, durationMs, pendingSetFetch } from "../../../shared/api/mod.ts";
@@ -14,8 +16,9 @@ import type { Pass } from "../load.ts";
 import type { CurrentInputs } from "../revisions/current_inputs.ts";
 
 /**
- * Returns when a ReleaseSet with no work in progress needs its next reconcile even if no object changes, in ms since
- * the epoch. An example is the `expiresAt` of a Cluster's freeze. Returns undefined if the set must keep polling.
+ * Returns the deadline for the next reconcile of a ReleaseSet with no work in progress, in ms since the epoch. At that
+ * time, the set needs a reconcile even if no object has changed. An example is the `expiresAt` of a Cluster's freeze.
+ * Returns undefined if the set must keep polling.
  *
  * Any rollout decision that depends on the current time must either set `requeueAt` or add its deadline here.
  */
@@ -43,17 +46,18 @@ export function findIdleDeadline(
 
 function needsPolling({ set, cache }: Pass, { sources }: CurrentInputs, { addedSince }: Decision): boolean {
   const { writer, soakTimer, differences, inputs: { sourceCache } } = cache;
-  // Poll while a step's soak period or the `deletionDelay` is running, because only reconciles advance those timers.
+  // Poll while a timer is running, because only reconciles advance it. One timer measures how long a step has stayed
+  // healthy. The other measures `spec.deletionDelay`, the wait before the set deletes a Release.
   return soakTimer.isRunning || addedSince !== undefined ||
     // Poll while the writer remembers recent or rejected writes of Releases, because those records expire with time.
     writer.written.size > 0 || writer.rejected.size > 0 ||
-    // Poll until the sources have handled the set's sync request, because the check for changes of idle sets ignores
-    // their `status.handledSyncRequests`.
+    // Poll until the sources have handled the set's sync request. An idle set would miss that, because a change of a
+    // source's `status.handledSyncRequests` does not trigger its reconcile.
     pendingSetFetch(set) !== undefined ||
-    // Poll during a wait for a source that is too short to be reported, because the set is still using its previous
-    // inputs.
+    // Poll while the set waits briefly for a source. The status does not report such a wait, and the set keeps using
+    // its previous inputs meanwhile.
     sources.isBrief === true ||
-    // Poll while `pinInPlace` is fixing existing Releases to the source revisions that they run, which can take several
+    // Poll while the set is pinning its existing Releases to the source revisions that they run. That can take several
     // reconciles.
     sourceCache.inPlace !== undefined ||
     // Poll if a comparison of revisions or the resolution of a source has failed. The cause may be an unreadable

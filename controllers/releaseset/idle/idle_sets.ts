@@ -11,17 +11,19 @@ import type { SetDeps } from "../deps.ts";
 import { type Read, ReadRecorder } from "./read_recorder.ts";
 
 /**
- * How often idle ReleaseSets are checked for changed inputs, and how often a set with no work in progress polls if it
- * cannot be idle. A set's status may lag at most 10 s behind its Releases. This interval plus the delay with which a
- * Release updates its own status must therefore stay below 10 s.
+ * How often the sweep checks idle ReleaseSets for changed inputs. It is also the longest interval at which any other
+ * set polls.
+ *
+ * A set's status may lag at most 10 s behind its Releases. A Release also delays its own status updates, so the two
+ * delays together must stay below 10 s.
  */
 export const IDLE_MS = 7_000;
 
 /** The result of a reconcile. */
 export type Outcome = Action & {
   /**
-   * The time until which another reconcile would have the same result unless an input changes, in ms since the epoch.
-   * It is unset if the set must poll.
+   * Until this time, the set needs no reconcile unless an input changes. It is in ms since the epoch, and unset if the
+   * set must poll.
    */
   idleUntil?: number;
 };
@@ -83,19 +85,22 @@ export class IdleSets {
       },
       // The preview renderer needs no tracking, because it enqueues the set whenever it has a new result.
       previewRenderer,
-      // These need no tracking. They affect a result only after an API request, which `ReadRecorder` notices.
+      // These need no tracking. They matter only in a reconcile that sends an API request. `ReadRecorder` notices the
+      // request, and the set then keeps polling.
       client: deps.client,
       writeCache: deps.writeCache,
       events: deps.events,
-      // These need no tracking. `findIdleDeadline` schedules the reconciles that depend on the time, and keeps a set
-      // polling while an artifact is unreadable.
+      // These need no tracking, because `findIdleDeadline` covers both. It schedules the reconciles that depend on the
+      // time. It also makes a set keep polling while an artifact is unreadable.
       clock: deps.clock,
       artifacts: deps.artifacts,
     };
     return { ...deps, ...tracked } as SetDeps;
   }
 
-  /** Runs a reconcile, and leaves its next poll to the sweep if the set is idle. */
+  /**
+   * Runs a reconcile. If the set is then idle, this drops the requeue, and the periodic sweep checks the set instead.
+   */
   async run(key: string, reconcile: () => Promise<Outcome>): Promise<Action> {
     this.#sets.delete(key);
     const since = this.clock.now();
@@ -105,7 +110,7 @@ export class IdleSets {
     return { await: "change" };
   }
 
-  /** Returns the sets that may need a reconcile, which are all but the idle ones whose inputs have not changed. */
+  /** Returns the sets that may need a reconcile. A set is omitted only if it is idle and its inputs are unchanged. */
   selectAffected(sets: readonly ReleaseSet[]): ReleaseSet[] {
     const isCurrent = this.#recorder.startCheck();
     return sets.filter((set) => !this.#sets.get(keyOf(set))?.reads.every(isCurrent));

@@ -6,12 +6,12 @@ import { identifyState } from "./identify_state.ts";
 type Argument = string | KubeObject | undefined;
 
 export interface Read {
-  /** Identifies the read by the name of the cache, the property or method, and the arguments. */
+  /** Identifies the read. It consists of the cache's name, the property or method name, and the arguments. */
   id: string;
   repeat(): unknown;
   /**
-   * The result of the read, after {@link identifyState}. A list is stored as a Set, because a resync of the informer
-   * changes its order.
+   * The result of the read. {@link identifyState} has replaced each Cluster or source in it with a digest. A list is
+   * stored as a Set, because a resync of the informer changes its order.
    */
   result: unknown;
 }
@@ -21,8 +21,8 @@ const CONSTANT_MEMBERS = new Set(["addIndex", "resource"]);
 
 export class ReadRecorder {
   /**
-   * The reads of the function that {@link record} is running. `reads` becomes undefined when that function ends, or
-   * when it uses an input that cannot be checked again later, such as the response to an API request.
+   * Collects the reads while {@link record} runs a task. `reads` becomes undefined when the task ends, or when the task
+   * uses an input that cannot be checked again later, such as an API response.
    */
   readonly #task = new AsyncLocalStorage<{ reads: Set<Read> | undefined }>();
   /** The latest result of each read, by ID. Sets share it, because many of them read the same Clusters and sources. */
@@ -76,8 +76,8 @@ export class ReadRecorder {
   }
 
   /**
-   * Returns a function that tests whether a read would still give the same result. A read that several sets share is
-   * repeated only once, so do not keep the function across an `await`.
+   * Returns a function that tests whether a read would still give the same result. Do not keep the function across an
+   * `await`: it remembers each read that has passed, and would miss a later change.
    */
   startCheck(): (read: Read) => boolean {
     this.#latest.clear();

@@ -44,7 +44,7 @@ export class StepCycles {
           ? this.#listWaiting(awaited.set).filter(({ spec }) => spec.cluster.name !== awaited.cluster)
           : [];
         if (blockers.includes(start)) {
-          return `these Releases wait for each other through the order of their sets' clusters: ` +
+          return `these Releases wait for each other, because their ReleaseSets update the clusters in different orders: ` +
             `${[...path, awaited.name, start.metadata.name].join(" -> ")}. ` +
             "Give the clusters the same order in each set's spec.strategy.steps, or change dependsOn or clusterWave";
         }

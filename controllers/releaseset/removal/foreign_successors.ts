@@ -41,9 +41,10 @@ export async function waitForForeignSuccessors(
 }
 
 /**
- * Whether the Release that applies this ReleaseSet, or an ancestor of that Release, has a wave that has not started.
- * Such a wave may create the Release that takes over the objects of a Release that the set is removing. The wave cannot
- * start until the set has finished its current rollout step.
+ * Whether the ReleaseSet's parent Release, or one of that Release's ancestors, has a wave that has not started.
+ *
+ * That wave may create a Release that takes over the objects of one that the set removes. The wave starts only after
+ * the set has finished its rollout step. The step must therefore not wait for the deletion, or the two would deadlock.
  */
 async function hasWaitingWave(peers: RecordedPeers, set: ReleaseSet | undefined): Promise<boolean> {
   const ancestors = new Set([set && getOwner(set)?.release]);

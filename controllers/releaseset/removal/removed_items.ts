@@ -43,8 +43,8 @@ export interface Wait {
 export interface ItemRemovalPlan {
   mark: Release[];
   /**
-   * The Releases that are not deleted yet, but get the annotation `DELETION_POSTPONED`, for example because they are
-   * paused.
+   * The Releases that get the annotation `DELETION_POSTPONED` instead of being deleted now, for example because they
+   * are paused.
    */
   postpone: Release[];
   /** The deletions, by cluster. */
@@ -102,8 +102,8 @@ export class RemovedItems {
       // The step does not wait for a deletion that needs a user, or that waits for a possible new name of the Release.
       // That new Release may belong to a later revision, which the step starts only after it has finished this one.
       if (this.#checkReleases(state)?.needsUser || releases.some((r) => removal.undecided?.has(r))) return state;
-      // The step also does not wait for Releases whose deletion is postponed, because that could deadlock. For example,
-      // the deletion may be waiting for a later wave of the parent Release, which in turn waits for this step.
+      // The step does not wait for a Release whose deletion is postponed, because that could deadlock. For example, the
+      // deletion may wait for a later wave of the parent Release, while that wave waits for this step.
       if (releases.every((r) => isDeletionPostponed(r) && !r.metadata.deletionTimestamp)) return state;
       return { ...state, health: state.health === "Failed" ? "Failed" : "Progressing", rolledOutAt: undefined };
     });

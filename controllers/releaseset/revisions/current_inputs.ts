@@ -56,9 +56,7 @@ export class InputReader {
   readonly sourceCache: SourceCache;
   readonly #cache = new ResolutionCache();
   readonly #overrides = new ReferencedObjects();
-  /**
-   * The set's generation and sync request at the time when the ConfigMaps that `spec.overrides` names were last read.
-   */
+  /** The set's generation and sync request at the last call of `#readOverrides`. */
   #basis: string | undefined;
 
   constructor(set: ReleaseSet, uses: SnapshotUses) {

@@ -14,9 +14,10 @@ import type { Fleet } from "../fleet.ts";
 const MAX_OTHERS = 3;
 
 /**
- * Returns the steps with the field `deployed`, which counts how many of a step's clusters run each revision. If all of
- * them run the step's current revision, `deployed` stays unset. The step's latest history entry then gets `madeBy`, as
- * described at {@link findMakingCommit}.
+ * Returns the steps with the field `deployed`, which counts how many of a step's clusters run each revision.
+ *
+ * If all clusters run the step's current revision, `deployed` stays unset. This function then records the commit that
+ * last changed the step's Releases, as `madeBy` in the step's latest history entry in `plan`.
  */
 export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet, plan: Plan): StepStatus[] {
   const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
@@ -50,11 +51,11 @@ export function withDeployedRevisions(steps: readonly StepStatus[], fleet: Fleet
 }
 
 /**
- * Returns `madeBy`: the commit that a step's Releases actually run, if the commit of revision `id` did not change them.
- * For example, if commit B changes only staging, production reaches B's revision while it still runs commit A. The
- * commit is taken from the most recent rollout among `members`.
+ * Returns the commit that a step's Releases actually run, if it differs from the commit of revision `id`. For example,
+ * commit B changes only staging. Production then reaches B's revision, but still runs commit A. If the Releases run
+ * several commits, the most recent rollout decides.
  *
- * Returns undefined if any of them runs the revision's commit, or if the revision does not have exactly one Git source.
+ * Returns undefined if any Release runs the revision's commit, or if the revision does not have exactly one Git source.
  */
 function findMakingCommit(
   { progress }: Plan,
@@ -82,12 +83,12 @@ function isDeployed({ live }: ObservedMember): boolean {
 }
 
 /**
- * Returns the digest of the Release spec that the latest rollout used, in the form in which the ReleaseSet generated
- * it.
+ * Returns the digest of the spec that the Release last rolled out. The digest covers the spec as the ReleaseSet
+ * generated it.
  */
 function readDeployedContent({ live }: ObservedMember): string | undefined {
-  // Fall back to the annotation, which has the digest of the spec that the set last wrote. Earlier versions of Convoy
-  // did not record the digest in `setContent`, and a Release with `spec.observeOnly` has no rollouts.
+  // `setContent` can be missing: earlier versions of Convoy did not record it, and a Release with `spec.observeOnly`
+  // has no rollouts. In that case, use the annotation `SET_REVISION`, the digest of the spec that the set last wrote.
   const rendered = live!.spec.observeOnly ? undefined : activeRender(live!.status)?.setContent;
   return rendered ?? live!.metadata.annotations?.[SET_REVISION];
 }

@@ -31,7 +31,7 @@ const MAX_TEXT_BYTES = 2 ** 18;
 
 /** Serves the planner, which cannot wait: it asks with `list`, and asks again after `loadRequested`. */
 export class InputDifferences {
-  /** Whether the last reconcile needed a comparison that failed. */
+  /** Whether the last reconcile failed to compare two revisions, for example because an artifact was unreadable. */
   hasUnknown = false;
   #earlier = new Map<string, Differences>();
   #used = new Map<string, Differences>();

@@ -107,9 +107,8 @@ export function addRevision(
   const shown = listShownSources(before);
   if (shown.length > 0) {
     noteSources(added, before?.sources ?? []);
-    // A revision that is still stored can become the newest again, for example after a revert. It then reuses its Git
-    // snapshots (GitRepository copies that are fixed at one commit), so its Releases report the commits from before the
-    // revert. Record those commits in `original`.
+    // A stored revision can become the newest again, for example after a revert. It then reuses its Git snapshots,
+    // which are fixed at the old commits. Its Releases therefore report the old commits, so record those in `original`.
     if (before?.renderRef) added.original = before.original ?? { createdAt: before.createdAt, sources: shown };
     for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= shown;
   }
@@ -121,8 +120,8 @@ function isSameImage(a: Sources[number], b: Sources[number]): boolean {
 }
 
 /**
- * Truncates a revision's list of sources to `MAX_IMAGES` entries for container images, and `MAX_SOURCES` other entries,
- * such as Git repositories and charts.
+ * Truncates a revision's list of sources. It keeps up to `MAX_IMAGES` container images, and up to `MAX_SOURCES` other
+ * sources, such as Git repositories and charts.
  * @param isPreferred selects the images to keep first if there are too many
  */
 function limitSources(sources: Sources, isPreferred: (image: Sources[number]) => boolean): Sources {

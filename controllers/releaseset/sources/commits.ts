@@ -1,13 +1,14 @@
 /**
  * Fixes the Git sources of a ReleaseSet's Releases at specific commits, so that staging and production can run
- * different commits of one branch. To do so, the set creates *snapshots*. A snapshot is a copy of the GitRepository
- * that the set's template names, fixed at one commit. It is in the original's namespace, and uses the original's stored
- * files and Secrets. A set needs a new snapshot when a commit changes files that its Releases read, or when the content
- * of a remote Kustomize base changes.
+ * different commits of one branch.
  *
- * The sets in the original's namespace share one snapshot for each commit. A set has its own snapshots for pull
- * requests. It also has its own for sources with subcharts or remote bases to download, because those downloads are
- * part of a snapshot.
+ * The set's template names a GitRepository, the *original*. A *snapshot* is a copy of the original that is fixed at one
+ * commit. It is in the original's namespace, and uses the original's stored files and Secrets. A set needs a new
+ * snapshot when a commit changes files that its Releases read, or when a remote Kustomize base changes.
+ *
+ * The sets in the original's namespace share one snapshot for each commit. A set gets its own in two cases:
+ * - The snapshot is for a pull request.
+ * - The source needs subcharts or remote bases, because those downloads are part of a snapshot.
  *
  * @module
  */
@@ -62,8 +63,8 @@ const BASELINE = "convoy.kumodo.io/baseline-commit";
 const MAX_READS_LENGTH = 4_096;
 
 /**
- * The original GitRepositories, as informer cache objects, for whose current commit a set has already created the
- * shared snapshot. This tells other sets that the snapshot exists before the informer cache shows it.
+ * The cached GitRepository objects for whose commit a set has requested a shared snapshot. Other sets check this so
+ * that they do not create the snapshot again before the informer cache shows it.
  */
 const sharedVersions = new WeakSet<GitRepository>();
 
@@ -226,8 +227,9 @@ export async function resolveCommits(
     };
     // If each cluster has its own directory, there can be as many snapshots as clusters, so the last match is tried first.
     const last = sourceCache.snapshots.get(key);
-    // If several snapshots have the required files, prefer the one that the set's newest revision already uses.
-    // Otherwise an older shared snapshot, which the set only started to use later, could replace it.
+    // Several snapshots can have the required files. Unless the last match is still valid, try the snapshot of the
+    // set's newest revision first. Otherwise the set could switch to an older shared snapshot without any change of its
+    // files.
     const pinned = uses.newest?.get(key);
     const name = last?.digest === digest ? last.name : pinned && "value" in pinned && pinned.value;
     const known = name && snapshotsByKey.get(`${source.metadata.namespace}/${name}`);

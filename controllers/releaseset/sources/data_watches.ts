@@ -5,8 +5,8 @@ import { DATA_RESOURCES, type DataReference, ReferenceWatches } from "../../../s
 
 export interface DataWatches {
   /**
-   * Sets the ConfigMaps and Secrets that are watched for a set, replacing its previous list. Each ID is a result of
-   * `formatReference`.
+   * Replaces the list of ConfigMaps and Secrets that are watched for a set. An ID has the form `Secret/NAME` or
+   * `ConfigMap/NAME`.
    */
   follow(setKey: string, ids: readonly string[]): void;
   /** Returns the object's resourceVersion, "absent" if it does not exist, or "unknown" without a working watch. */

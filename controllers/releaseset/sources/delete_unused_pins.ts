@@ -19,9 +19,9 @@ import type { PinDeps } from "./types.ts";
 
 /**
  * Deletes the ReleaseSet's Git snapshots and its stored copies of ConfigMap and Secret data, unless a revision or a
- * Release still uses them. A snapshot that sets share is not deleted here, but only marked as unused by this set.
- * @param retained the snapshots and stored copies that the current inputs and each revision in the status use
- * @param archived the names of the stored copies that older, archived revisions use
+ * Release still uses them. For a shared snapshot, it only records that this set no longer uses it.
+ * @param retained the snapshots and stored copies to keep for the current inputs and for the revisions in the status
+ * @param archived the names of the stored copies to keep for older, archived revisions
  */
 export async function deleteUnusedPins(
   deps: PinDeps,

@@ -40,8 +40,8 @@ export class ReferenceStore {
   }
 
   /**
-   * Returns the time in ms until {@link open} next lists the Renders that hold the set's ConfigMap and Secret data, or
-   * Infinity if there are none.
+   * Returns the ms until {@link open} must list the set's Render objects again. These objects store copies of ConfigMap
+   * and Secret data. Returns Infinity if the set has none.
    */
   getRelistDelay(clock: Clock): number {
     return this.#stored.size > 0 ? this.#listedAt + RELIST_MS - clock.monotonic() : Infinity;

@@ -6,8 +6,8 @@ import { DATA_RESOURCES, type DataReference } from "../../../shared/render/input
 import type { DataWatches } from "./data_watches.ts";
 
 /**
- * How long an object without a working watch is cached. This is shorter than the interval at which an idle set polls,
- * so that each poll notices a change.
+ * How long a ConfigMap or Secret is cached if no working watch covers it. This is shorter than a set's idle polling
+ * interval, so that each poll notices a change.
  */
 const CACHE_MS = 5_000;
 /** More objects of one kind are read with a single list request. */

@@ -1,7 +1,9 @@
 /**
- * Tracks which ReleaseSets use each shared Git snapshot (a copy of a GitRepository that is fixed at one commit), and
- * deletes the unused snapshots. Nothing is deleted in a namespace until all of its sets have loaded their stored
- * revisions, because those revisions name the snapshots that a set still needs.
+ * Tracks which ReleaseSets use each shared Git snapshot, and deletes the unused snapshots. A snapshot is a copy of a
+ * GitRepository that is fixed at one commit.
+ *
+ * A set's stored revisions name the snapshots that it still needs. Deletion in a namespace therefore waits until every
+ * set there has loaded its revisions.
  * @module
  */
 import {
@@ -53,15 +55,15 @@ export function findSharedSnapshots(
 /** Tracks which shared snapshots one set uses. */
 export class SnapshotUses {
   /**
-   * The names of the shared snapshots that the set uses. It also has the values at which the set has fixed its other
-   * sources, such as chart versions. Add a snapshot's name before using the snapshot, or it may be deleted as unused.
+   * The names of the shared snapshots that the set uses, mixed with the versions of its other sources, such as charts.
+   * Add a snapshot's name before using the snapshot, or it may be deleted as unused.
    */
   readonly names: Set<string> = new Set();
-  /** The snapshot or version at which the set's newest stored revision fixes each source. */
+  /** The snapshot or version of each source in the set's newest stored revision. */
   newest: SourcePins | undefined;
   /**
-   * The names of the Render objects that stored the set's revisions when {@link cover} was last called. The snapshots
-   * of these revisions are known to be in `names`. This field is undefined while the set loads its revisions.
+   * Has one entry for each revision whose snapshots are already in `names`: the name of the Render object that stores
+   * the revision. It is undefined while the set loads its revisions.
    */
   #renders: (string | undefined)[] | undefined;
 
@@ -73,8 +75,8 @@ export class SnapshotUses {
    */
   startLoading(set: ReleaseSet): void {
     this.#renders = undefined;
-    // Start with the snapshots that the set's Releases read. No stored revision names them if the set was recreated, or
-    // if a revision's stored data was lost.
+    // Start with the snapshots that the set's Releases read. The stored revisions may not name them, because the set
+    // may have been recreated or a revision's data may have been lost.
     if (this.names.size === 0) this.#listRead(set).forEach((name) => this.names.add(name));
   }
 
@@ -92,7 +94,7 @@ export class SnapshotUses {
     return !!renders && (status?.revisions ?? []).every(({ renderRef }) => !renderRef || renders.includes(renderRef));
   }
 
-  /** Stops using the snapshots that are not in `pinned`, except those that a Release of the set still reads. */
+  /** Removes each snapshot from `names`, unless it is in `pinned` or a Release of the set still reads it. */
   retain(set: ReleaseSet, pinned: ReadonlySet<string>): void {
     const unpinned = this.names.difference(pinned);
     if (unpinned.size === 0) return;
@@ -160,9 +162,9 @@ export class SharedSnapshots {
         (this.#bySet.get(keyOf(set))?.covers(set) ?? !set.status?.revisions)
       );
     if (!areLoaded(listInNamespace(sets, namespace))) return false;
-    // Before deleting a snapshot, check on the API server that no Release uses it, because the cache may lag after a
-    // restore or a failover. Skip that request if this process has itself seen a set stop using each of these
-    // snapshots, which shows that the cache is current.
+    // Before deleting a snapshot, check on the API server that no Release uses it. The cache may lag after a restore or
+    // a failover. Skip the check if all candidates are in `#released`: this process has then seen a set stop using
+    // them, so its cache is current.
     const candidates = new Set(list());
     const isAbandoned = candidates.values().some((snapshot) => !this.#released.has(keyOf(snapshot)));
     const releases = isAbandoned ? (await client.list<Release>(RELEASES, { namespace, signal })).items : [];

@@ -9,13 +9,13 @@ export function requestedAt({ metadata }: KubeObject): string {
 }
 
 /**
- * Enqueues a source with priority when its `fetch-requested-at` annotation changes. The controller itself reacts only
- * to spec changes. Returns a function that removes the handler.
+ * Enqueues a source with priority when its `fetch-requested-at` annotation changes. Without this handler, the source's
+ * controller would react only to spec changes. Returns a function that removes the handler.
  */
 export function watchFetchRequests<T extends KubeObject>(sources: Informer<T>, enqueue: Enqueue): () => void {
   return sources.addHandler({
-    // Also give priority to a fetch that was requested before this controller started, if it is for the rollback of a
-    // ReleaseSet that was restored from a backup.
+    // A ReleaseSet that was restored from a backup can request a fetch for its rollback. The source may already have
+    // that annotation when this controller starts, so check it on an add event too.
     onAdd(source) {
       if (requestedAt(source) === ROLLBACK_FETCH) enqueue.add(keyOf(source), true);
     },

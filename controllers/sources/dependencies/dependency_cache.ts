@@ -11,7 +11,7 @@ export interface DependencyItem {
   failures: number;
   /** ID of the origin of the last fetch. Undefined until this process has checked the dependency. */
   originId: string | undefined;
-  /** Whether the source has received a fetch request that has not been processed for this dependency yet. */
+  /** Whether this dependency still has to handle a fetch request that its source has received. */
   isRequested: boolean;
   /** Whether a fetch request asks for the reference to be resolved again. */
   isStale: boolean;

@@ -35,9 +35,11 @@ import { runRoleController } from "../../common/mod.ts";
 const BY_NAMESPACE = "source-by-namespace";
 const BY_ORIGINAL = "source-by-original";
 /**
- * How long to wait before looking for the dependencies of a shared snapshot, which is a GitRepository that several
- * ReleaseSets use to stay at one commit. Many Releases switch to a new snapshot at once, and the delay handles them in
- * one batch. It slows no rollout, because a set uses a shared snapshot only for Releases without dependencies.
+ * How long to wait before looking for the dependencies of a shared snapshot. That is a copy of a GitRepository, fixed
+ * at one commit and used by several ReleaseSets.
+ *
+ * Many Releases switch to a new snapshot at once, and the delay lets the loop handle them in one batch. It slows no
+ * rollout, because only Releases without dependencies use shared snapshots.
  */
 const SHARED_SNAPSHOT_DELAY_MS = 5_000;
 

@@ -71,8 +71,9 @@ export async function writeConfig(
 }
 
 /**
- * Matches the user's environment variables that are passed on to git. Of the `GIT_` variables, only those for
- * configuration and access match. Others, such as the `GIT_DIR` of a Git hook, could select another repository.
+ * Matches the user's environment variables that are passed on to git: all except `LC_ALL` and most `GIT_` variables.
+ * Only the `GIT_` variables for configuration and access match. Others, such as the `GIT_DIR` of a Git hook, could
+ * select another repository.
  */
 const USER_VARIABLE = /^(?!GIT_|LC_ALL$)|^GIT_(CONFIG_|SSH|SSL_|ASKPASS$|PROXY_|HTTP_|EXEC_PATH$)/;
 

@@ -141,7 +141,10 @@ export function classifyGitError(stderr: string, host: string, retryAfterMs?: nu
   );
 }
 
-/** Returns the failure's message with `spec.url` replaced by `place`, for a URL that is configured elsewhere. */
+/**
+ * Returns the failure's message with `spec.url` replaced by `place`. Use it if the URL does not come from that field.
+ * For a submodule, for example, `place` is "its URL in .gitmodules".
+ */
 export function replaceUrlField({ message }: SourceFailure, place: string): string {
   return message.replaceAll("spec.url", place);
 }

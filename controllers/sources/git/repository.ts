@@ -37,7 +37,10 @@ export interface RemoteAccess {
   /** The address to contact, which may be the target of a redirect. */
   address: Address;
   forbidsRedirects: boolean;
-  /** The user's environment. If set, git uses it and the user's Git configuration instead of a Secret. */
+  /**
+   * The environment of the user who runs Convoy. If set, git gets its credentials from it and from the user's Git
+   * configuration instead of a Secret.
+   */
   userEnv?: Environment;
 }
 
@@ -142,7 +145,7 @@ export class RemoteRepository {
     return this.#bytes;
   }
 
-  /** Whether the last fetch omitted the content of files, which {@link fetchFiles} must download before it is read. */
+  /** Whether the last fetch omitted file contents. If so, call {@link fetchFiles} before reading a file. */
   get isPartial(): boolean {
     return this.#lastFetch?.isPartial ?? false;
   }

@@ -246,7 +246,10 @@ test("invalid URLs, Secrets and patterns are reported without leaking credential
     /^SecretInvalid: .*"bearerToken"/,
   );
   api.putSecret("s", { other: "x" });
-  assert.match(await reason({ url: "http://127.0.0.1:1/x", secretRef: { name: "s" } }), /^SecretMissing: .*neither/);
+  assert.match(
+    await reason({ url: "http://127.0.0.1:1/x", secretRef: { name: "s" } }),
+    /^SecretMissing: .*has no credentials/,
+  );
   assert.match(await reason({ url: "http://127.0.0.1:1/x" }), /^HostUnreachable: .*127\.0\.0\.1:1/);
   assert.match(await reason({ url: git.url, include: ["!x"] }), /^InvalidPattern/);
   const verify = { mode: "HEAD" as const, secretRef: { name: "gone" } };

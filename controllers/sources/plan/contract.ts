@@ -59,10 +59,9 @@ export interface OpenChange extends ChangeCommits {
    * Fetches what is needed to render the Release: its source's artifact, its repository of Helm values files, its chart
    * dependencies and its remote Kustomize bases. The Release need not exist. Calls may be concurrent, and identical
    * fetches run only once.
-   * @param edited the source objects that the planned change adds, edits or removes. Ignored for the side before the
-   * merge
-   * @param isConverted whether Convoy generates the Release from an Argo CD or Flux repository that it follows. If so,
-   * dependencies may also be fetched from public HTTPS servers that no source uses yet
+   * @param edited the source objects that the planned change adds, edits or removes. Ignored if `side` is "base"
+   * @param isConverted whether the Release was converted from an Argo CD or Flux repository. If so, dependencies may
+   * also come from public HTTPS servers that no source uses yet
    * @throws the abort reason, or an error of the API server
    */
   resolve(
@@ -74,10 +73,12 @@ export interface OpenChange extends ChangeCommits {
   /** Like {@link resolve}, for one GitRepository by `namespace/name`. The caller must check the Grant. */
   getRepository(key: string, side: PlanSide, edited?: EditedSources): Promise<GitRepository | NotFetched | undefined>;
   /**
-   * Whether {@link resolve} would download the same files, such as chart dependencies, before and after the merge. It
-   * assumes that the change touches neither the Release's spec nor the files that the Release reads from the
-   * repository. If the result is true, the plan skips the Release. The check itself downloads nothing. Only
-   * `convoy plan --local` implements it, because it has no stored artifacts and would have to download everything.
+   * Whether the Release needs the same downloads, such as chart dependencies, before and after the merge. The check
+   * itself downloads nothing. Call it only if the change leaves the Release's spec and its files in the repository
+   * untouched. The plan then skips the Release if the result is true.
+   *
+   * Only `convoy plan --local` implements this method. A local plan has no stored artifacts, so it would otherwise have
+   * to download everything.
    */
   keepsDownloads?(release: Release, edited?: EditedSources): Promise<boolean>;
   /** Allows the artifacts to be pruned. */

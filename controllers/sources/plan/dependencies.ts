@@ -102,9 +102,9 @@ async function fetchDependency(
   const mayUse = ({ kind, metadata }: SourceObject): boolean =>
     !catalog.checkGrant(release.metadata.namespace ?? "", kind, metadata);
   const address = getAddress(dependency);
-  // A plan is restricted in contacting addresses that Convoy does not use yet. An address in a source's
-  // `status.dependencies` counts as used even if no fetch has succeeded, because the source controller already contacts
-  // it.
+  // Find out whether the address is new to Convoy, because a plan may contact new addresses only in some cases. An
+  // address in a source's `status.dependencies` is not new, even if every fetch has failed: the source controller
+  // already contacts it.
   const entries = existing.filter(mayUse).flatMap(({ status }) => status?.dependencies ?? [])
     .filter((entry) => getAddress(entry) === address);
   const isNew = entries.length === 0;
@@ -146,7 +146,7 @@ function getAddress({ type, repository, reference }: MissingDependency): string 
 
 /**
  * Returns the failure for a remote Kustomize resource whose URL refers to the pull request's own target branch. A plan
- * cannot predict the resource's files, because it depends on webhooks whether and when they are fetched again after the
+ * cannot predict the resource's files, because webhooks decide whether and when Convoy fetches them again after the
  * merge.
  */
 export function mergedRemoteFailure(dependency: MissingDependency): SourceFailure {

@@ -1,6 +1,7 @@
 /**
- * Fetches a Release's sources, as they are before or after the merge, for a plan that runs on the Convoy server rather
- * than with `--local`. It uses only the addresses and credentials that those sources already use.
+ * Fetches a Release's sources for a plan that runs on the Convoy server, that is, without `--local`. It can fetch their
+ * state before or after the merge. It uses only the addresses and credentials that existing sources already use. The
+ * exception is a Release converted from Argo CD or Flux, whose dependencies may come from any public HTTPS server.
  * @module
  */
 import {

@@ -52,7 +52,7 @@ export abstract class SideResolver {
   ): Promise<Dependency[]>;
 
   /**
-   * Converts an error to the result that says why a source was not fetched.
+   * Converts an error to a `NotFetched` result, which explains why the source was not fetched.
    * @param id the source, as `Kind namespace/name`
    */
   protected toNotFetched(id: string, error: unknown): NotFetched {
@@ -77,7 +77,8 @@ export abstract class SideResolver {
       if (!original) continue;
       const entry = await this.resolveImage(original, request).catch((error) => this.toNotFetched(id, error));
       if (isNotFetched(entry)) return entry;
-      // Keep the registry's other entries, because it may also serve the Release's source and its other images.
+      // Keep the other entries in the registry's `status.artifacts`. The same OCIRegistry may also serve the Release's
+      // source and its other images.
       const known = resolved.get(id) ?? { source: original, artifact: undefined };
       const registry = known.source as OCIRegistry;
       const artifacts = [entry, ...registry.status?.artifacts ?? []];

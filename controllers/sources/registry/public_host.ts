@@ -15,7 +15,9 @@ export async function requirePublic(url: URL, resolve = resolveName): Promise<vo
   throw new SourceFailure("HostNotAllowed", `Cannot fetch from ${url.host}: ${detail}`);
 }
 
-/** Whether a URL uses HTTPS and its host has only public IP addresses. */
+/**
+ * Whether a URL uses HTTPS and its host has only public IP addresses. A host whose DNS lookup fails counts as public.
+ */
 export async function isPublicServer(url: URL, resolve = resolveName): Promise<boolean> {
   if (url.protocol !== "https:") return false;
   const host = url.hostname.replace(/^\[|\]$/g, "");

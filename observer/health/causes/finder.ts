@@ -45,7 +45,7 @@ export function isFailingJob(object: LiveObject): boolean {
 
 interface FoundCause {
   cause: string | undefined;
-  /** Whether `cause` is only a failing container probe that still has time to pass. */
+  /** Whether the Pod may just be starting: it runs, and only its Events show a problem, such as a failed probe. */
   isStarting?: boolean;
 }
 
@@ -121,8 +121,8 @@ export class CauseFinder {
       .some((container) => container.livenessProbe || container.startupProbe);
     if (cause && !mayBeKilled) return { cause };
     const reported = describePod(pod, await this.#listEvents(pod), now);
-    // A running Pod counts as starting if its Events show a problem and its status shows none. Most containers fail
-    // their first probes, and only Events record that. A probe that has run out of time also shows in the status.
+    // A running Pod counts as starting if only its Events show a problem. Most containers fail their first probes, and
+    // those failures appear only in Events. Once a probe has run out of time, the Pod's status shows the problem too.
     return { cause: reported, isStarting: !cause && reported !== undefined && hasRunningContainer(pod) };
   }
 

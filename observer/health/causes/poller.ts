@@ -35,7 +35,7 @@ export class CausePoller {
   /** The immediate search that the workload's failure started. It is undefined once that search has finished. */
   urgentSearch: Promise<void> | undefined;
   cause: string | undefined;
-  /** Whether `cause` is only a failing container probe that still has time to pass. */
+  /** Whether the Pod may just be starting: it runs, and only its Events show `cause`, such as a failed probe. */
   isStarting: boolean;
   readonly #deps: PollerDeps;
   readonly #abort = new AbortController();

@@ -1,4 +1,4 @@
-/** Decides whether lost nodes are all that keeps a workload from being healthy. @module */
+/** Decides whether a workload is unhealthy only because of lost nodes (nodes that stopped reporting). @module */
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
 import { matchCondition } from "../../../shared/cluster/health/mod.ts";
@@ -9,9 +9,12 @@ export interface NodeLoss {
   /** A message that names the lost nodes. */
   message: string;
   /**
-   * - `Complete`: all Pods on the other nodes are updated and ready, and there is at least one.
-   * - `Blocked`: no Pod on another node has a problem, but the update cannot finish or no Pod runs.
-   * - `None`: a Pod on another node is starting or failing, so the usual rules apply.
+   * The effect of the lost nodes on the workload:
+   * - `Complete`: The other nodes run at least one Pod. All Pods on these nodes are updated and ready.
+   * - `Blocked`: The workload waits for the lost nodes. No Pod on another node is starting or failing, but the update
+   *   cannot finish, or no Pod is ready.
+   * - `None`: The workload also has another reason to be unhealthy, such as a failing Pod on another node. The usual
+   *   health rules apply.
    */
   effect: "Complete" | "Blocked" | "None";
 }
@@ -25,7 +28,7 @@ export interface LossContext {
 
 /**
  * Returns how lost nodes affect the workload, or undefined if none of its Pods is on a lost node.
- * @param pods the samples from `markLostPods`
+ * @param pods the workload's Pods, with `isLost` set for those on lost nodes
  */
 export function judgeNodeLoss(
   workload: LiveObject,
@@ -115,7 +118,7 @@ export class NodeLossWatch {
     if (!last) return this.unhealthySince + intervalMs - now;
     const hasChanged = last.metadata.resourceVersion !== metadata.resourceVersion;
     const pauseMs = last.pods * MS_PER_POD;
-    // While no lost node is known, the Pods are read again only during a rollout or after the workload has changed.
+    // If the last read found no lost node, read the Pods again only during a rollout or after the workload has changed.
     // Outside a rollout that is enough, because the loss of a node changes the workload's status.
     if (!this.loss) return rollout || hasChanged ? last.at + Math.max(pauseMs, intervalMs) - now : Infinity;
     if (last.metadata.generation !== metadata.generation) return 0;

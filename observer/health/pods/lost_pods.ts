@@ -13,14 +13,16 @@ import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.
 import type { PodSample } from "../../live/mod.ts";
 
 const NODES = builtinResource("", "nodes", "Node", false);
-/** Convoy fetches a Pod's Node once the Pod has been unready, or past its deletion deadline, for this long. */
+/** Convoy reads a Pod's Node if the Pod has been unready for this long, or is this far past its deletion deadline. */
 const SUSPECT_MS = 15_000;
-/** A kubelet that is running reports a new or deleted Pod within this time. */
+/**
+ * A running kubelet reports a new or deleted Pod within this time. If Convoy cannot read the Node, it treats a longer
+ * silence as the loss of that node.
+ */
 const SILENT_MS = 60_000;
 const NODE_TTL_MS = 15_000;
 /**
- * The maximum number of Nodes that one check of a workload reads. It limits the requests if Pods fail on every node. A
- * Pod that was ready needs no Node read, because its own status shows the loss of its node.
+ * The maximum number of Nodes that one check of a workload reads. This limits the requests if Pods fail on every node.
  */
 const MAX_NODES = 20;
 
@@ -28,8 +30,8 @@ const MAX_NODES = 20;
 const lookups = new WeakMap<Target, LRUCache<string, { at: number; isLost: Promise<boolean | undefined> }>>();
 
 /**
- * Returns a copy of `pods` in which each Pod on a lost node has the state `Disrupted`. If there is such a Pod, the Pods
- * that may be waiting for that node (see `mayAwaitNode`) become `Disrupted` too.
+ * Returns a copy of `pods` in which each Pod on a lost node has `isLost` and the state `Disrupted`. If there is such a
+ * Pod, all Pods that are unscheduled or wait for a volume become `Disrupted` too, because the lost node may block them.
  * @param now the time on the cluster's clock
  */
 export async function markLostPods(target: Target, pods: readonly PodSample[], now: number): Promise<PodSample[]> {
@@ -48,8 +50,10 @@ export async function markLostPods(target: Target, pods: readonly PodSample[], n
 }
 
 /**
- * Whether the node has stopped reporting (`Ready=Unknown`), or undefined if the Node cannot be read. `Ready=False` does
- * not count, because such a node still reports, and a rollout of its network plugin can be the cause.
+ * Whether the node has stopped reporting (`Ready=Unknown`), or undefined if the Node cannot be read.
+ *
+ * A node with `Ready=False` still reports, so it is not lost. The rollout itself may have broken that node, for example
+ * by updating its network plugin.
  */
 function isNodeLost(target: Target, name: string, now: number): Promise<boolean | undefined> {
   const shared = unconfined(target);

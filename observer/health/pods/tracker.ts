@@ -137,8 +137,8 @@ export class PodTracker {
   }
 
   /**
-   * Enters the phase `Settling`, in which Pods must stay up for a while, once the Pods started by `convoy restart` or
-   * `convoy resume` are ready. They get the same check as the Pods of a rollout, although they belong to none.
+   * Enters the phase `Settling` once `convoy restart` or `convoy resume` has started Pods and they are ready. In that
+   * phase, Convoy checks that the Pods stay up for a while, as it does after a rollout.
    */
   #followAction(before: PodFacts, { wanted, isRestarting, isHealthy }: WorkloadState): void {
     const startsPods = isRestarting && (wanted.instance !== before.instance || before.replicas === 0);

@@ -12,7 +12,10 @@ import type { CommitOptions } from "./commits.ts";
 import { withTarget } from "./kustomizations.ts";
 import { withConvoy } from "./workloads.ts";
 
-/** The wait before measuring. It covers the install's last reconciles and the garbage collections that follow. */
+/**
+ * How long to wait after the Releases are installed, so that the measurement excludes the last reconciles and the
+ * garbage collections that follow them.
+ */
 const SETTLE_MS = 45_000;
 const MAX_RATIO = 1.5;
 

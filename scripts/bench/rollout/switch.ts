@@ -22,7 +22,7 @@ import { simulatedTargets } from "./targets.ts";
 
 const ROOT = { namespace: "default", name: "prod" };
 const SPEC = { destination: { server: LOCAL, namespace: NAMESPACE }, syncPolicy: { automated: AUTOMATED } };
-/** The time that the stand-in for Argo CD takes for a refresh. */
+/** How long the simulated Argo CD takes to refresh an Application. */
 const REFRESH_MS = 300;
 const MAX_RATIO = 15;
 

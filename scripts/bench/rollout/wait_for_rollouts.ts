@@ -5,8 +5,8 @@ import { wait } from "../convoy_process.ts";
 
 const MIN_POLL_MS = 5_000;
 /**
- * The wait between polls is this time multiplied by the number of pending rollouts. Listing a large fleet takes the API
- * server seconds, so the polls are rare until the end is near.
+ * The polling interval is longer by this time for each pending rollout. The API server needs seconds to list a large
+ * fleet, so the benchmark polls rarely until few rollouts remain.
  */
 const POLL_MS_PER_PENDING = 10;
 const STUCK_MS = 300_000;

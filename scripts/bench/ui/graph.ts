@@ -12,7 +12,7 @@ const POD = `${GRAPH} [data-card^="Pod/"]`;
 
 /** Measures the time from the start of a page load until the Pods are drawn, with all groups of the graph expanded. */
 export async function measureGraph(page: Page, system: System): Promise<Row[]> {
-  // Leave the page of the previous measurement, which closes its log stream.
+  // Navigate away from the page of the previous measurement, so that the browser closes that page's log stream.
   await page.goto(new URL("/ui/clusters", page.url()).href);
   await system.addRelease("graph");
   await system.untilRolledOut("graph", 600_000);

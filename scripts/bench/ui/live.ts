@@ -20,8 +20,8 @@ export interface LiveSystem {
 }
 
 /**
- * Returns manifests for Namespaces named PREFIX-N with a Deployment each, and the number of live objects that result.
- * That number includes ReplicaSets and Pods, and is at least `objects`.
+ * Returns manifests for Namespaces named PREFIX-N, with one Deployment in each. Also returns how many live objects they
+ * create, including ReplicaSets and Pods. That number is at least `objects`.
  */
 export function buildTeams(prefix: string, objects: number): { manifests: string; objects: number } {
   const teams = Array.from({ length: Math.ceil(objects / (REPLICAS + 3)) }, (_, i) => `${prefix}-${i}`);

@@ -45,16 +45,16 @@ export interface Attempt {
   /** The abbreviated name of the Render (snapshot of manifests) that was deployed. Convoy 0.5.0 did not record it. */
   render?: string | undefined;
   /**
-   * The ConfigMaps and Secrets that these commits change, if other Releases read values from them. It is set only for
-   * an observe-only Release, whose objects another tool deploys.
+   * The ConfigMaps and Secrets that these commits change. Only those that supply values to other Releases are listed.
+   * The field is set only for an observe-only Release, whose objects another tool deploys.
    */
   values?: ChangedValues[] | undefined;
 }
 
 export interface ChangedValues {
-  /** Identifies the ConfigMap or Secret, as in `status.references` of a Release that reads it. */
+  /** The ConfigMap or Secret as `KIND/NAME/NAMESPACE`, such as `ConfigMap/settings/shop`. */
   reference: string;
-  /** The earliest time at which the live ConfigMap or Secret can have had the new content, in ms since the epoch. */
+  /** The earliest time at which the cluster can have received the object's new content, in ms since the epoch. */
   since: number;
 }
 

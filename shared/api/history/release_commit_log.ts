@@ -108,8 +108,8 @@ export function followHistory(
     const known = followed.findLast(({ id }) => id);
     if (known && Date.parse(entry.startedAt) <= readStartTime(known)) continue;
     if (isRollback(entry) || entry.renderRef === history[index - 1]?.renderRef) continue;
-    // Add no row if the Release is pinned to a Render that already has one. The Release deploys that Render again when
-    // it is reinstalled after `convoy retire`, but no new commit is involved.
+    // Add no row if the Release is pinned to a Render that already has one. For example, a reinstall after `convoy
+    // retire` deploys that Render again, but no new commit.
     if (release.status!.pin && followed.some(({ render }) => render === abbreviateRender(entry.renderRef))) continue;
     const first = listInputCommits(release, entry);
     const commits = index === history.length - 1 ? [...new Set([...first, ...others])] : first;

@@ -79,8 +79,8 @@ function describeReach(report: PlanReport): string {
 }
 
 /**
- * Returns a headline such as `2 applications change`. An application counts if its rendered manifests change, or if its
- * Argo CD or Flux object, such as its Application, is edited. An application with several sources counts once.
+ * Returns a headline such as `2 applications change`. An application counts if its rendered manifests change, or if the
+ * planned commits edit its Argo CD or Flux object. An application with several sources counts once.
  */
 function describeApplications(report: PlanReport): string {
   const origins = report.releases.filter((release) => !isRoot(release)).map(({ origin }) => origin!);

@@ -25,15 +25,15 @@ export function isRoot({ origin }: { origin?: ReportOrigin | undefined }): boole
 }
 
 /**
- * Whether every Release in the report was converted from an Argo CD or Flux object, or is the Release that does the
- * converting. The report can then be worded without mentioning Releases.
+ * Whether the report is only about an Argo CD or Flux repository. Each of its Releases is then a root Release, or was
+ * converted by one. Such a report can be worded without mentioning Releases.
  */
 export function isFollowed({ releases, notChecked }: PlanReport): boolean {
   const parts = [...releases, ...notChecked.filter(({ subject }) => subject)];
   return parts.length > 0 && parts.every(({ origin }) => origin);
 }
 
-/** Returns the Argo CD or Flux objects that the planned commits edit, keyed by {@link getSettingsKey}. */
+/** Returns the Argo CD or Flux objects that the planned commits edit, keyed by kind, namespace, name and file. */
 export function listEditedSettings({ releases, diffs }: PlanReport): Map<string, PlanDiff["objects"][number]> {
   const objects = releases.filter(isRoot).flatMap(({ diff = -1 }) => diffs[diff]?.objects ?? []);
   return new Map(objects.map((object) => [getSettingsKey(object), object]));

@@ -7,22 +7,22 @@ import { createScoper, describeTruncation, type Scoped, toMember } from "./summa
 import { describeVersionLabels } from "./versions.ts";
 
 /**
- * The word to show for an object, by the `type` of a `Consequence` that the plan predicts for it. It replaces the
- * diff's `change`, so an object can be shown as `Recreated` instead of `Changed`. If several types apply to an object,
- * the first in this list wins.
+ * Maps the `type` of a `Consequence` to the word that a plan shows for the object. For example, an object that Convoy
+ * must recreate is shown as `Recreated`, although its diff says `Changed`. If several types apply to an object, the
+ * first in this list wins.
  */
 const EFFECTS = { Reject: "Rejected", Delete: "Deleted", Recreate: "Recreated", Keep: "Kept" } as const;
 
 /**
- * One object, grouped across all Releases in which it changes in the same way. A plan's totals, such as "3 deletions",
- * count it once for each entry of `releases`.
+ * An object and its change. Releases that change the object in the same way share one `PlannedObject`. A plan's totals,
+ * such as "3 deletions", count it once for each entry of `releases`.
  */
 export interface PlannedObject extends Scoped {
   /** Unset if the whole Release is rejected. */
   object: PlanObject & { file?: string } | undefined;
   /**
-   * Tells apart objects of one diff that have the same kind, namespace and name: 0 for the first, 1 for the second, and
-   * so on. This happens with Argo CD or Flux objects in different files.
+   * Tells apart the objects of one diff that have equal kinds, namespaces and names: the first has 0, the second has 1.
+   * Such duplicates occur when two files each define an Application named `web`, for example.
    */
   namesake: number;
   change: PlanDiff["objects"][number]["change"] | typeof EFFECTS[keyof typeof EFFECTS];
@@ -105,7 +105,7 @@ function getKey(object: PlanObject): string {
 }
 
 /**
- * Returns the one of `keys`, which identify the objects of a diff, that matches the object of a `Consequence`. A
+ * Returns the key that a diff uses for the object of a `Consequence`. `keys` has the keys of the diff's objects. A
  * `Consequence` always names the namespace, but the diff omits it if the manifest does, so both forms are tried.
  */
 function findKey(object: PlanObject, keys: ReadonlySet<string>): string {
@@ -117,8 +117,8 @@ function readEffect([first]: Consequence[]): PlannedObject["change"] {
 }
 
 /**
- * Chooses between a diff's full text and its brief text, which omits changes of version labels. `withLabels` selects
- * the full text. If only one of the two texts is truncated, the other is chosen regardless.
+ * Chooses between a diff's full text and its brief text, which omits changes of version labels. If one of the two is
+ * truncated, it prefers the other. If both are complete, `withLabels` selects the full text.
  */
 function selectText(report: PlanReport, diff: PlanDiff, withLabels: boolean): SelectedText {
   const brief = diff.truncated || (!withLabels && !diff.brief?.truncated) ? diff.brief : undefined;

@@ -114,8 +114,8 @@ export interface DiffSection {
   /** Objects with the same change have the same one. */
   digest: string;
   /**
-   * Set if the object is a Release, a ReleaseSet or an Argo CD or Flux object, and only its render inputs change, such
-   * as its values or chart version.
+   * Set if only the object's render inputs change, such as its values or chart version. This applies to Releases,
+   * ReleaseSets, and the objects of Argo CD and Flux.
    */
   isInput?: true;
 }
@@ -151,8 +151,8 @@ export interface Gap {
   object?: PlanObject;
   message: string;
   /**
-   * Set if this part is unchecked because of how Convoy is set up, whatever the change is. For example, read-only
-   * Clusters allow no dry runs. It is shown once below the plan's summary line, and is not counted in that line.
+   * Set if every plan leaves this part unchecked because of how Convoy is set up. For example, read-only Clusters allow
+   * no dry runs. The plan's summary line does not count such a part. A single note below that line mentions it.
    */
   isCaveat?: true;
 }
@@ -178,13 +178,13 @@ export interface PlanReport {
   /** The number of existing Releases that were examined, including those that do not change. */
   examined: number;
   /**
-   * The root Releases that convert this Argo CD or Flux repository to Releases. The plan does not cover a cluster whose
+   * The root Releases that convert this Argo CD or Flux repository to Releases. The plan omits any cluster whose
    * applications none of them converts.
    */
   roots?: { namespace: string; name: string }[];
   /**
-   * Set only by `convoy plan --local`. The notes say into which branch the change is assumed to be merged, and which
-   * clusters it does not reach because they deploy another branch.
+   * Set only by `convoy plan --local`. The notes name the assumed target branch of the merge. They also name the
+   * clusters that deploy another branch, and so do not get the change.
    */
   notes?: string[];
   /** The Releases that change. */

@@ -33,8 +33,8 @@ export function describeScope(members: readonly Member[], withNamespace: boolean
   const applications = sortUnique(places.map(({ title }) => title));
   const clusters = sortUnique(places.map(({ cluster }) => cluster));
   const pairs = sortUnique(places.map(({ title, cluster }) => `${title} on ${cluster}`));
-  // Converted Releases may share a title and a cluster without making the description ambiguous. They then belong to
-  // one Argo CD Application, which gets one Release for each of its sources.
+  // An Argo CD Application with several sources is converted to one Release for each source. These Releases share a
+  // title and a cluster, but `web on prod` is still unambiguous, because they are one application.
   const isConverted = members.every(({ origin }) => origin);
   // "a, b on x, y" is true only if both are on both clusters.
   if ((isConverted || pairs.length === members.length) && applications.length * clusters.length === pairs.length) {

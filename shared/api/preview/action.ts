@@ -10,14 +10,16 @@ export const PREVIEW = "preview";
 /** The prefix of a `Warning` header that describes an intended effect of the action, and not a problem. */
 export const NOTE = "note: ";
 
-/** The rollout that an action starts, either at once or when nothing, such as a pause, blocks it any longer. */
+/** The rollout that an action starts. If something blocks the rollout, such as a pause, it starts later. */
 export interface PlannedRollout {
   /** The name of the Release. */
   name: string;
   /** The name of the Render (snapshot of manifests) that the Release runs now, or `none`. */
   from: string;
   to: string;
-  /** Whether `to` is selected by `convoy pin` or a rollback, and not by the source. This decides which hooks run. */
+  /**
+   * Whether `convoy pin` or a rollback selects the Render `to`, instead of the source. This decides which hooks run.
+   */
   isPinned: boolean;
   /** The other Releases of the same ReleaseSet that have the same diff. */
   alike?: string[];

@@ -21,8 +21,8 @@ export function nextRender(status: ReleaseStatus | undefined): ReleaseStatus["ne
 }
 
 /**
- * Lists the Renders (stored snapshots of manifests) that a user can roll back to, oldest first. These are the ones that
- * succeeded before the current Render and are still stored.
+ * Lists the Renders (stored snapshots of manifests) that a user can roll back to, oldest first. These are the stored
+ * Renders that succeeded before the current one. After an automatic rollback, the list also has the current Render.
  *
  * For example, after A, B and C were deployed, the list is A, B. After a user rolls back to B, it is only A. After an
  * automatic rollback to B, it is still A, B.
@@ -47,8 +47,8 @@ type UndoneRender = Pick<RenderRow, "renderRef" | "revision">;
 
 export interface OpenRollback {
   /**
-   * Identifies the rollback. Once a user has named the fix, the annotation {@link FIX_CONFIRMED} has this value, and
-   * the rollback is no longer open.
+   * Identifies the rollback. When a user confirms that the problem is fixed, the annotation {@link FIX_CONFIRMED} gets
+   * this value. The rollback is then no longer open.
    */
   id: string;
   undone: UndoneRender[];

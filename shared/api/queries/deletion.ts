@@ -17,9 +17,11 @@ export function isOrphaned({ metadata, spec }: Pick<Release, "metadata" | "spec"
  * Marks a Release that its owner will delete later. The owner is its ReleaseSet, or the parent Release that applies its
  * manifest.
  *
- * The owner sets this annotation instead of deleting the Release if the Release is paused, or if only some of its
- * objects can move to other Releases. A Git revert can cancel the annotation, but could not cancel a real deletion. The
- * value is the Release's UID, so that a manifest cannot set the annotation to bypass the limits on deletions.
+ * The owner postpones the deletion if the Release is paused, or if only some of its objects can move to other Releases.
+ * Until the owner deletes the Release, a Git revert can cancel the deletion.
+ *
+ * The value must be the Release's UID, which a manifest cannot know in advance. This keeps a manifest from setting the
+ * annotation to bypass the limits on deletions.
  */
 export const DELETION_POSTPONED = "convoy.kumodo.io/deletion-postponed";
 
@@ -46,7 +48,10 @@ export function mustPostponeDeletion(release: Release): boolean {
     spec.desiredState !== "Retired" && activeRender(status) !== undefined;
 }
 
-/** Whether the Release is to be deleted, and keeps its objects until a user unpauses or orphans it. */
+/**
+ * Whether a pause blocks the Release's requested deletion. The objects stay until a user unpauses the Release or
+ * orphans them.
+ */
 export function isDeletionPaused(release: Pick<Release, "metadata" | "spec">): boolean {
   return isDeletionRequested(release) && release.spec.suspend && !isOrphaned(release);
 }

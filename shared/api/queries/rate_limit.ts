@@ -1,8 +1,8 @@
 import type { ClusterSpec } from "../kinds/cluster.ts";
 
 /**
- * The value that `qps` or `burst` takes if a Cluster sets only the other one. Convoy 0.1.0 wrote the same values to
- * Clusters as defaults, and admission compares with them to recognize such Clusters.
+ * The default for `qps` or `burst` if a Cluster sets only one of the two. Convoy 0.1.0 stored these defaults in the
+ * Cluster's spec. The API server therefore preserves these values if an applied manifest omits the fields.
  */
 export const RATE_LIMIT_FALLBACKS = { qps: 50, burst: 100 } as const;
 

@@ -36,8 +36,8 @@ export function hasPruneRequest(
 
 /**
  * Returns the new value of the annotation {@link PRUNE_CONFIRMED}: the requests for the current rollout, plus
- * `request`. For `confirm`, it also adds an entry for each ReleaseSet in `status.unconfirmedSets`. The user thereby
- * agrees to delete the Releases of these sets, but not those of a set that is listed only later.
+ * `request`. For `confirm`, it also adds an entry for each ReleaseSet in `status.unconfirmedSets`. Each entry allows
+ * Convoy to delete the Releases of that set. A set that joins the list later needs a new confirmation.
  */
 export function addPruneRequest(release: Release, request: PruneRequest): string {
   const { status = {} } = release;

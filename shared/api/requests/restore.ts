@@ -9,9 +9,9 @@ import { RESTORED } from "../resources.ts";
 export const RESTORE_CONFIRMED = "convoy.kumodo.io/restore-confirmed";
 
 /**
- * A special value of the annotation `FETCH_REQUESTED_AT`. It gives the fetch priority, even if it was requested before
- * the source controller started. A ReleaseSet that was restored from a backup sets it on each GitRepository that has
- * to be fetched before the set can roll back.
+ * A special value of the annotation `FETCH_REQUESTED_AT`. After a restore from a backup, a ReleaseSet sets it on the
+ * GitRepositories that it needs for a rollback. The source controller gives these fetches priority, even if the
+ * annotation was set before the controller started.
  */
 export const ROLLBACK_FETCH = "rollback-after-restore";
 

@@ -49,8 +49,8 @@ export interface CommitClusters {
   count: number;
   state: Placement;
   /**
-   * When the clusters reached `state`. For `Deployed`, it is when they got this commit, even if they now run a later
-   * one.
+   * When the clusters reached `state`. For `Deployed`, this is when the commit arrived, even if a later commit has
+   * followed.
    */
   since?: string | undefined;
   /** The later commit to the application that they run, which includes this one. For `Reverted`, it is the revert. */
@@ -59,7 +59,7 @@ export interface CommitClusters {
   laterSince?: string | undefined;
   /** The chart and the images that they have now. */
   version: string;
-  /** Whether a rollback that removes the commit is requested, but has not started on these clusters. */
+  /** Whether a rollback to a version without this commit is requested, but has not started on these clusters. */
   awaitsRollback?: boolean | undefined;
   /**
    * Whether these clusters are not expected to get the commit, because their Releases are retired, are being deleted or
@@ -110,7 +110,7 @@ export interface MergeInfo {
 export interface OtherBranch extends MergeInfo {
   /** The first ten of `count` applications. */
   names: string[];
-  /** Maps entries of `names` to their {@link CommitApplication.title}, if they have one. */
+  /** Maps an entry of `names` to its name in Argo CD or Flux and its Cluster, as in `shop.web on prod`. */
   titles?: Record<string, string> | undefined;
   count: number;
 }
@@ -158,8 +158,8 @@ export function describePlacement(
 }
 
 /**
- * Returns the time to show next to the text of {@link describePlacement}. If the clusters have moved on to a later
- * commit, `since` is when they got that one, and `firstDeployedAt` is when they got this one.
+ * Returns the times to show next to the text of {@link describePlacement}. If the clusters now run a later commit,
+ * `since` is when the later commit arrived, and `firstDeployedAt` is when the reported commit arrived.
  */
 export function readPlacementTimes(
   { state, laterCommit, since, laterSince }: CommitClusters,

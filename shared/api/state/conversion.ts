@@ -21,7 +21,7 @@ export const DEPLOYER_GROUPS: ReadonlyMap<string, string> = new Map([
   ["HelmRelease", "helm.toolkit.fluxcd.io"],
 ]);
 
-/** Returns a text such as `HelmRelease media/sonarr`, which is also the form of `convertedFrom.parents`. */
+/** Returns a text such as `HelmRelease media/sonarr`. The entries of `spec.convertedFrom.parents` have this format. */
 export function formatOrigin({ kind, namespace, name }: Pick<ConvertedFrom, "kind" | "namespace" | "name">): string {
   return `${kind} ${namespace}/${name}`;
 }
@@ -40,7 +40,7 @@ export function readApplicationName({ metadata, spec }: Pick<Release, "metadata"
   return spec.render.argocd?.application === `${namespace}_${name}` ? `${namespace}/${name}` : name;
 }
 
-/** Adds the Cluster to a result of {@link readApplicationName}, because several clusters can have that application. */
+/** Returns a text such as `shop.web on prod`. It names the Cluster because several clusters can run `shop.web`. */
 export function formatPlacedName(title: string | undefined, cluster: string | undefined): string | undefined {
   return title && `${title} on ${cluster}`;
 }
@@ -52,9 +52,9 @@ export function readPlacedName(application: Release | ReleaseSet | undefined): s
 }
 
 /**
- * Maps the name of each Release to a display name that is unique among `releases`. That is its name in Argo CD or Flux,
- * if it has one. Duplicates get the cluster (`web on prod`) or, on the same cluster, the Release's name
- * (`web (web-2)`).
+ * Maps the name of each Release to a display name that is unique among `releases`. A converted Release is shown by its
+ * name in Argo CD or Flux. If several Releases have the same display name, their cluster is appended: `web on prod`. If
+ * they also share the cluster, the Release's name is appended instead: `web (web-2)`.
  */
 export function nameApplications(releases: readonly Release[]): Map<string, string> {
   const names = new Map<string, string>();

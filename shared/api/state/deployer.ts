@@ -12,19 +12,19 @@ export const NO_DEPLOYER = "NoDeployer";
 
 export type Deployer =
   /**
-   * Argo CD or Flux deploys the application. This includes an application that is synced manually, one that a user has
-   * suspended, and one whose Application, Kustomization or HelmRelease the tool has yet to create.
+   * Argo CD or Flux deploys the application. That also holds if the application is synced manually or a user has
+   * suspended it, or if the tool has not yet created its Application, Kustomization or HelmRelease.
    */
   | { type: "Tool" }
   | { type: "Convoy" }
-  /** `convoy switch` has stopped the Argo CD or Flux object, but the Release still only observes. */
+  /** `convoy switch` has stopped the Argo CD or Flux object, but the Release still has `spec.observeOnly`. */
   | {
     type: "Neither";
     /** Whether a `convoy switch` of the object is in progress. */
     isSwitching: boolean;
     /**
-     * Whether a user has to continue or undo the switch. False while the switch is in progress. Also false if
-     * `convoy switch --finish` has deliberately stopped an object that manages others, such as an app of apps.
+     * Whether a user has to continue or undo the switch. It is false while the switch is in progress. It is also false
+     * for a parent, such as an app of apps, that `convoy switch --finish` has stopped on purpose.
      */
     needsAttention: boolean;
   }
@@ -42,15 +42,14 @@ export function readDeployer(
   object: ToolObject | undefined = status?.toolObject,
 ): Deployer {
   const state = object?.state ?? "Unreadable";
-  // Without `observeOnly`, Convoy deploys the application. The exception is a Release that was converted from an Argo
-  // CD or Flux object that is still running: such a Release applies nothing.
+  // Without `observeOnly`, Convoy normally deploys the application. However, a converted Release applies nothing while
+  // its Argo CD or Flux object is still running.
   if (!observeOnly) return { type: convertedFrom && (state === "Active" || state === "Detached") ? "Tool" : "Convoy" };
-  // If the Release comes from an ApplicationSet instead of a single Application, Argo CD keeps deploying it, because
-  // `convoy switch` never stops an ApplicationSet.
+  // `convoy switch` never stops an ApplicationSet, so Argo CD keeps deploying a Release that was converted from one.
   if (convertedFrom && !DEPLOYER_GROUPS.has(convertedFrom.kind)) return { type: "Tool" };
   if (state === "Unreadable") return { type: "Unknown" };
-  // Treat `Detached` like `Stopped`. A detached Flux object still runs, but the Kustomization that applied it no longer
-  // updates it. A commit that changes the object's spec is therefore deployed by neither Flux nor Convoy.
+  // `Detached` counts as `Stopped`. A detached Flux object still runs, but its parent Kustomization no longer updates
+  // it. If a commit changes the object's spec, neither Flux nor Convoy deploys that change.
   if (state !== "Stopped" && state !== "Detached") return { type: "Tool" };
   return { type: "Neither", isSwitching: object!.switch === "InProgress", needsAttention: !object!.switch };
 }
@@ -79,7 +78,7 @@ export function lacksDeployer(release: Pick<Release, "spec" | "status">): boolea
   return deployer.type === "Neither" && deployer.needsAttention;
 }
 
-/** Returns the commands that continue and that undo an unfinished `convoy switch`. The caller must append `-n`. */
+/** Returns the commands that continue and undo an unfinished `convoy switch`. The caller adds the namespace flag. */
 export function getSwitchCommands({ metadata, status }: Release): { continue: string; undo: string } {
   const root = status?.toolObject?.parent && metadata.annotations?.[OWNER_ANNOTATION]?.split("/").at(-1);
   return root
@@ -87,7 +86,9 @@ export function getSwitchCommands({ metadata, status }: Release): { continue: st
     : { continue: `convoy switch ${metadata.name}`, undo: `convoy switch ${metadata.name} --back` };
 }
 
-/** Names who deploys the objects of a Release, for a field of a report. */
+/**
+ * Returns who deploys the Release's objects: `Argo CD`, `Flux`, `another tool`, `Convoy`, `Neither tool` or `Unknown`.
+ */
 export function formatDeployer(release: Release): string {
   const { type } = readDeployer(release);
   return type === "Tool" ? getToolName(release) : type === "Neither" ? "Neither tool" : type;
@@ -129,8 +130,8 @@ export function explainRefusedAction(release: Release, isRollback: boolean): str
 }
 
 /**
- * Whether Argo CD or Flux has resumed deploying an application that was switched to Convoy, although no user has undone
- * the switch.
+ * Whether an application was switched to Convoy, but Argo CD or Flux has unexpectedly resumed deploying it. A switch
+ * that a user has undone does not count.
  */
 export function hasReturnedToTool(release: Release): boolean {
   const { observeOnly, convertedFrom } = release.spec;

@@ -43,8 +43,8 @@ export interface Evidence {
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /**
-   * Set while the rollout waits for a known reason outside Convoy. Either another rollout controller, such as Flagger,
-   * has paused it on purpose, or a lost node blocks the update of a Pod.
+   * Set while something outside Convoy holds up the rollout. Either another controller, such as Flagger, has paused the
+   * rollout on purpose, or a lost node blocks the update of a Pod.
    */
   controllerWait?: { message: string; isTimed: boolean; isForNode?: boolean } | undefined;
   difference?: { message: string; isInPods: boolean } | undefined;

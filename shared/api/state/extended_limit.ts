@@ -9,9 +9,9 @@ import type { Release } from "../kinds/types.ts";
 const EXTENDED_LIMIT_MS = 3_600_000;
 
 /**
- * Returns how long a hook or a rollout that still makes progress may take, in ms, in place of `spec.timeout`. Returns
- * undefined unless the Release was converted from an Argo CD or Flux object without a timeout, and `spec.timeout` still
- * has its default.
+ * Returns an extended timeout, in ms, for a hook or a rollout that still makes progress. It replaces `spec.timeout` if
+ * that field has its default and the Release's Argo CD or Flux object has no timeout. Otherwise, the result is
+ * undefined.
  */
 export function getExtendedLimit({ spec }: Pick<Release, "spec">): number | undefined {
   return spec.convertedFrom?.noTimeout && spec.timeout === DEFAULT_ROLLOUT_TIMEOUT ? EXTENDED_LIMIT_MS : undefined;

@@ -9,8 +9,8 @@ import { findVersion } from "./named_version.ts";
 
 /**
  * Returns the revision to show for a Render (a stored snapshot of rendered manifests). For the Render of the latest
- * rollout, that is the last commit that changed the files it was rendered from. Only the history records that commit,
- * so for a Render whose rollout has not started, this returns `revision` unchanged.
+ * rollout, it returns the last commit that changed the Render's source files. For any other Render, it returns
+ * `revision` unchanged, because `status.history` records that commit only when a rollout starts.
  */
 export function nameRender(
   { release, status }: { release: Release; status: NonNullable<Release["status"]> },
@@ -20,16 +20,19 @@ export function nameRender(
   return findVersion({ ...release, status }, { renderRef, revision }).revision;
 }
 
-/** Returns the revision to show for the last manifests that were fully applied, as {@link findVersion} chooses it. */
+/**
+ * Returns the revision to show for the last fully applied Render: the last commit that changed its source files, if
+ * Convoy has recorded one, and otherwise the fetched revision.
+ */
 export function nameAppliedRender(release: Release): string | undefined {
   const { source, renderRef = "" } = release.status ?? {};
   return source && findVersion(release, { renderRef, revision: source.revision }).revision;
 }
 
 /**
- * Replaces each fetched commit in a Release's message with the last commit that changed the application's files, which
- * is the one that the ReleaseSet shows. A Release that waits or cannot render mentions the fetched commit that its set
- * gave it, because it learns the last changing commit only when its rollout starts.
+ * Rewrites the commits in a Release's message to match those that its ReleaseSet shows. The set shows the last commit
+ * that changed the application's files. A Release learns that commit only when its rollout starts. Until then, its
+ * messages name the fetched commit, which can be newer.
  */
 export function nameCommits({ status }: Pick<ReleaseSet, "status">, message: string): string {
   const all = (status?.revisions ?? []).flatMap((

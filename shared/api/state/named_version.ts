@@ -21,8 +21,9 @@ export function findVersion({ status }: Release, render: RenderKey): NamedVersio
 }
 
 /**
- * Like {@link readRevision}, but for a Git source it returns the last commit up to that revision that changed the
- * application's files. During a rollout, it keeps returning the previous version until the new one is fully applied.
+ * Returns the deployed revision, as it is shown to users. For a Git source, that is the last commit that changed the
+ * application's files. During a rollout, it returns the previous version until the new one is fully applied. If the
+ * Release only observes, it returns the revision that the cluster is compared with.
  */
 export function readAppliedName(release: Release): string | undefined {
   const { spec, status } = release;
@@ -33,8 +34,8 @@ export function readAppliedName(release: Release): string | undefined {
 }
 
 /**
- * Returns the revision to show for the manifests that the Release is rolling out or has rolled out last. If the Release
- * only observes, it uses the manifests that the cluster is compared with.
+ * Returns the revision to show for the Release's current or last rollout. If the Release only observes, returns the
+ * revision to show for its desired manifests.
  */
 export function readNamedRevision(release: Release): string | undefined {
   const { status } = release;

@@ -34,8 +34,8 @@ export function classifyApplication(state: ReleaseState): Observation {
   const { release, conditions: { InSync: { current: inSync }, Healthy: { current: healthy } } } = state;
   const { comparison, obstacle } = compare(state);
   const isRejected = comparison === "Differing" && inSync?.reason === MANIFEST_REJECTED;
-  // If Convoy cannot render the newest commit, count only degraded objects as unhealthy, and not missing ones. Convoy
-  // then checks the objects of an older commit, and Argo CD or Flux may have correctly deleted some of them since.
+  // If Convoy cannot render the newest commit, it checks the objects of an older commit. Argo CD or Flux may have
+  // correctly deleted some of those. So only degraded objects count as unhealthy, and missing ones do not.
   const isUnrendered = obstacle?.status === "False" || obstacle?.reason === SECRET_UNREADABLE;
   const isUnhealthy = healthy?.status === "False" &&
     (!isUnrendered || release.status?.healthSummary?.degraded !== 0);

@@ -25,8 +25,8 @@ import {
 /**
  * The overall states, with the most urgent first. Three of them need an explanation:
  * - `Differing` replaces `Drifted` for a Release that only observes.
- * - `Uncompared` replaces `Failing` if Argo CD or Flux deploys the application, and the error only keeps Convoy from
- *   comparing it with Git. An example is a chart that Convoy cannot render.
+ * - `Uncompared` means that an error, such as a failed render, keeps Convoy from comparing the application with Git. It
+ *   replaces `Failing` if Argo CD or Flux deploys the application, because the error does not affect that tool.
  * - `Paused` means that a user has deliberately halted the application or its updates.
  */
 export const OVERALL_STATES = [
@@ -186,8 +186,8 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
 }
 
 /**
- * Whether the action in `status.lifecycle`, such as a restart, is out of date. That is so if a later rollout has
- * succeeded, or if the action is a rollback and the `spec.pin` that it set has been removed or replaced.
+ * Whether the action in `status.lifecycle`, such as a restart, is out of date. Any action is out of date once a later
+ * rollout has succeeded. A rollback is also out of date once its `spec.pin` has been removed or replaced.
  */
 function isActionSuperseded({ release }: ReleaseState): boolean {
   const { status } = release;

@@ -38,8 +38,8 @@ export function describeUnhealthy(state: ReleaseState): string | undefined {
 export function describeNotReady(state: ReleaseState, until: Milestone = "Healthy"): string | undefined {
   const { release: { metadata, spec }, conditions: { Applied: applied, RolloutSucceeded: { stored: rollout } } } =
     state;
-  // If the Release only observes, judge it by its health, because it never applies anything itself. If it was converted
-  // from Argo CD or Flux, let `Applied` pass here: a separate check waits until that tool has applied the objects.
+  // A Release with `observeOnly` applies nothing, so its health decides whether it is ready. The exception is a
+  // converted Release when `until` is `Applied`: a separate check waits until Argo CD or Flux has applied the objects.
   if (spec.observeOnly) return until === "Applied" && spec.convertedFrom ? undefined : describeUnhealthy(state);
   const flag = formatNamespaceFlag(state.release);
   if (spec.suspend) return `it is paused by spec.suspend; convoy unpause ${metadata.name}${flag} ends that`;
@@ -116,8 +116,8 @@ export function needsSync(release: Pick<Release, "metadata" | "spec" | "status">
 }
 
 /**
- * Completes the phrase "objects of ..." in the messages about a new Release that waits before its first rollout,
- * because the objects on the cluster carry the label of a Release that Convoy does not know.
+ * Completes the phrase "objects of ..." in a message. The message explains why a new Release delays its first rollout:
+ * its objects already exist on the cluster, with the label of an unknown Release.
  */
 export const LOST_RELEASE =
   "a Release that this hub does not have, and that may have been rolled back or held at an older revision";

@@ -8,8 +8,8 @@ import type { Cluster } from "../kinds/types.ts";
 export const READ_ONLY = "convoy.kumodo.io/read-only";
 
 /**
- * The reason of the `Applied` condition if a Release that only observes cannot render its manifests, because that needs
- * a Secret from the cluster. Convoy may not read Secrets on a read-only Cluster.
+ * A reason of the `Applied` condition, for a Release with `spec.observeOnly`. It means that rendering needs a Secret
+ * from the cluster, but the Cluster is read-only, so Convoy may not read Secrets.
  */
 export const SECRET_UNREADABLE = "SecretUnreadable";
 

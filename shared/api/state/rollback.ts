@@ -29,9 +29,9 @@ export function getRollbackReason({ reason }: { reason?: string | undefined }): 
 }
 
 /**
- * Returns the version that a rollback would start from: the one that the Release is pinned to or, without a pin, runs.
- * A client sends its name in the field `from`, so that the rollback fails if it has changed in the meantime.
- * @param now in ms since the epoch
+ * Returns the version that a rollback would leave: the pinned version if the Release has a pin, and otherwise the
+ * running one. A client names this version in the field `from` of its rollback request. The rollback fails if the
+ * version has changed since the client read it.
  */
 export function findRollbackOrigin(release: Pick<Release, "spec" | "status">, now: number): RenderRow | undefined {
   const pin = activePin(release, now);
@@ -40,15 +40,18 @@ export function findRollbackOrigin(release: Pick<Release, "spec" | "status">, no
   return pinned ?? activeRender(release.status);
 }
 
-/** Whether a pin or the Release's ReleaseSet has selected an earlier version whose rollout has not started yet. */
+/**
+ * Whether the Release is about to return to an earlier version, but has not started that rollout. Either a pin or the
+ * Release's ReleaseSet can request the return.
+ */
 export function awaitsReturn(release: Release, now: number): boolean {
   return findRollbackOrigin(release, now)?.renderRef !== activeRender(release.status)?.renderRef ||
     findSetReturn(release) !== undefined;
 }
 
 /**
- * Whether removing the pin would deploy a version again that the pin has replaced. For example, the Release ran v2, a
- * user pinned it to v1, and the source is still at v2. False if a rollback has set the pin.
+ * Whether the pin has undone a rollout, so that removing the pin would repeat that rollout. For example, the Release
+ * ran v2, a user pinned it to v1, and the source is still at v2. Returns false if a rollback has set the pin.
  */
 export function isUndoneByPin(release: Pick<Release, "metadata" | "status">): boolean {
   const { pin, next, renders = [] } = release.status ?? {};

@@ -151,7 +151,7 @@ function describePin(set: ReleaseSet, { step, revision }: StepStatus): string {
     : `was rolled back${by}, and is pinned to ${target}`;
 }
 
-/** Returns the entry of `status.problems` that the set's one-line summary gives as the cause of a step's failure. */
+/** Returns the entry of `status.problems` that explains a step's failure in the set's one-line summary. */
 export function findHeadlineProblem(
   set: ReleaseSet,
   { step, trigger, failedClusters = [] }: StepStatus,

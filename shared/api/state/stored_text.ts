@@ -60,7 +60,7 @@ export function parseConnectionError(message: string): string | undefined {
 }
 
 /**
- * Returns the name of the first frozen Cluster in a ReleaseSet's message that it waits for a deployment freeze to end.
+ * Parses a ReleaseSet's message about waiting for a deployment freeze. Returns the name of the first frozen Cluster.
  */
 export function parseFrozenCluster(message: string): string | undefined {
   return /the end of the freeze of ([\w.-]*\w)/.exec(message)?.[1];
@@ -164,14 +164,14 @@ export function parseAwaitedParent(message: string): string | undefined {
 export const RESTORED_SET_MESSAGE = "Restored from a backup; waiting for the sources to be fetched";
 
 /**
- * Whether a set's `WaitingForSource` message is about a fetch that has no result yet. The message about a failed fetch
- * differs by having a cause after a colon.
+ * Whether a set's `WaitingForSource` message is about a fetch that has no result yet. If the fetch has failed, the
+ * message has a colon, followed by the cause.
  */
 export function isPendingFetch(message: string): boolean {
   return message === RESTORED_SET_MESSAGE || (message.startsWith("Waiting for ") && !message.includes(": "));
 }
 
-/** Returns the reason of the first failed cluster, from the message of a set's history entry. */
+/** Parses the message of a set's history entry. Returns the failure reason of the first cluster that failed. */
 export function parseStepFailureReason(message: string): string | undefined {
   return /^(?:Failed on|No cluster of the current step) [^;]*; (\w+): /.exec(message)?.[1];
 }

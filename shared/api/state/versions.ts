@@ -11,7 +11,7 @@ import type { ReleaseVersion } from "../kinds/release_status.ts";
  */
 export type RolloutPhase = "rolling out" | "failed" | "stopped" | "pending" | "in Git";
 
-/** Whether the version is on its way to the cluster, in contrast to one that has failed, is stopped or still waits. */
+/** Whether the version is being rolled out, or is the desired version of a Release that only observes. */
 export function isAhead(phase: RolloutPhase): boolean {
   return phase === "rolling out" || phase === "in Git";
 }
@@ -134,7 +134,8 @@ export function formatStepVersions(
 }
 
 /**
- * Returns the images and charts that a step's clusters run, and those of the step's revision that they do not run yet.
+ * Returns the images and charts that run on a step's clusters as `running`. If the step's revision has images or charts
+ * that do not run yet, returns those as `rollout`.
  */
 export function readRunningVersions(set: Pick<ReleaseSet, "status">, status: StepStatus): VersionChange {
   const { step, state, revision, trigger, versions: { running = [], rollout } = {} } = status;

@@ -26,7 +26,8 @@ export function describeReadError(error: unknown): string {
 export function decodeText(data: Uint8Array, file: string): string {
   const encoding = !isUtf16(data) ? "utf-8" : data[0] === 0xff ? "utf-16le" : "utf-16be";
   const text = unlessThrown(TypeError, () => new TextDecoder(encoding, { fatal: true }).decode(data));
-  // Also reject leading NUL characters: UTF-32, and UTF-16 without a byte order mark, decode to them without an error.
+  // The decoder accepts UTF-32, and UTF-16 without a byte order mark, but turns their zero bytes into NUL characters. A
+  // NUL in the first two characters reveals these encodings.
   if (text === undefined || text.slice(0, 2).includes("\0")) {
     throw new TextError("the file is not UTF-8 text; save it as UTF-8", file);
   }

@@ -44,8 +44,9 @@ export interface ApplyOptions {
   /** All manifests of the Release, which show the autoscalers that it adds or removes. */
   manifests?: readonly Unstructured[] | undefined;
   /**
-   * The object's manifests from earlier rollouts. If set, a rollback or a Git revert keeps the live value of a field
-   * whose earlier value the cluster rejects, such as the size of an expanded volume, instead of failing.
+   * The object's manifests from earlier rollouts. The cluster can reject a field's earlier value in a rollback or a Git
+   * revert, such as the old size of an expanded volume. If `past` is set, the apply then keeps that field's live value
+   * instead of failing.
    */
   past?: Past | undefined;
   /**
@@ -147,8 +148,8 @@ class Apply {
   /** Immutable fields that admission rewrites on creation. Their live values are sent. */
   #rewrittenFields: readonly string[] | undefined;
   /**
-   * The manifest, plus an annotation that lists the fields that keep their live value because the cluster rejects their
-   * earlier value. Unset until a rollback or a Git revert runs into such a field.
+   * The manifest, plus an annotation that lists the fields that must keep their live values. It is set once the cluster
+   * has rejected a field's earlier value in a rollback or a Git revert.
    */
   #marked: Unstructured | undefined;
 

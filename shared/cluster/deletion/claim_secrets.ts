@@ -12,9 +12,7 @@ import { CLAIMS, type ClusterReader, unlessForbidden } from "./reader.ts";
 import { findServerClaims } from "./server_claims.ts";
 import type { ClaimUse, DeletionScope, Denial, SecretUses } from "./types.ts";
 
-/**
- * Returns those PersistentVolumeClaims that hold data and are named in `uses`. There, `data-db-*` matches `data-db-0`.
- */
+/** Returns the claims that hold data and match an entry of `uses`. For example, `data-db-*` matches `data-db-0`. */
 export function selectBoundClaims(claims: readonly Unstructured[], uses: readonly ClaimUse[]): Unstructured[] {
   return claims.filter((claim) =>
     holdsData(claim) &&
@@ -52,8 +50,8 @@ export async function isNeededExternally(
 }
 
 /**
- * Returns a denial if the Secret must not be deleted, because data that may need it would remain. That data can be in a
- * PersistentVolumeClaim that is not being deleted along with the Secret, or outside the cluster.
+ * Returns a denial if deleting the Secret could make data inaccessible. The data can be in a PersistentVolumeClaim or
+ * outside the cluster. A claim does not count if it is being deleted along with the Secret.
  */
 export async function checkClaimSecret(
   secret: Unstructured,

@@ -75,8 +75,8 @@ function readData(object: Unstructured): Setting[] {
 }
 
 /**
- * Lists the keys, without values, that an ExternalSecret or a SealedSecret among `objects` puts into the named Secret.
- * The Secret itself may be gone, because an uninstall first deletes the object that produced it.
+ * Lists the keys of the Secret `name`, without their values. It reads them from the ExternalSecret or SealedSecret in
+ * `objects` that produces the Secret. The Secret itself may be gone, because an uninstall deletes its producer first.
  */
 function listProducedKeys(name: string, objects: readonly Unstructured[]): Setting[] {
   const producers = objects.filter((object) =>

@@ -48,9 +48,9 @@ export async function usesExternalStore(namespace: string, client: Client, reade
     const isAddress = STORE_NAME.test(words) && ADDRESS_NAME.test(words);
     const { value } = setting;
     if (value === undefined || value.startsWith("vault:")) {
-      // If a database address cannot be read, assume that the database is outside the cluster. Do not assume that if
-      // one of the Release's manifests has the annotation `convoy.kumodo.io/delete-data`. Convoy may then just have
-      // deleted a database that an operator ran in the cluster, and with it the Secret that held the address.
+      // If a database address cannot be read, assume that the database is outside the cluster, unless a manifest of the
+      // Release has the annotation `convoy.kumodo.io/delete-data`. With that annotation, Convoy may have just deleted
+      // an in-cluster database, along with the Secret that held its address.
       if (isAddress && !client.objects.some(allowsDataLoss)) return true;
       continue;
     }
@@ -92,7 +92,8 @@ async function isExternal(
   // not appear in the URL of a request.
   const namespaces = other === namespace ? undefined : await unlessForbidden(reader.list(NAMESPACES));
   const exists = other === namespace || namespaces?.some(({ metadata }) => metadata.name === other);
-  // `svc` can be at any position, because the host name of a StatefulSet's Pod has one more DNS label before it.
+  // A host in the cluster has the form `db`, `db.shop` or `db.shop.svc…`. The position of `svc` varies, because a
+  // StatefulSet's Pod has a name such as `db-0.db.shop.svc`.
   if (!domain.includes("svc") && (domain.length > 0 || !exists)) return true;
   if (PROXY.test(name!)) return true;
   const services: Unstructured[] = [

@@ -57,8 +57,9 @@ export function findKeepMarker(object: Marked, cause: DeletionCause): string | u
 }
 
 /**
- * Returns why the object must not be deleted, like {@link findKeepMarker}. If the Release replaces an Argo CD
- * Application, it also returns a reason for a CRD, because Argo CD does not delete CRDs either.
+ * Describes the annotation or label that protects the object from deletion, if any. If the Release replaces an Argo CD
+ * Application, a CRD is protected from pruning and uninstalling by default, because Argo CD does not delete CRDs
+ * either.
  */
 export function findKeepReason(object: KubeObject, cause: DeletionCause, { spec }: Release): string | undefined {
   const isKept = spec.render.argocd && object.kind === "CustomResourceDefinition" &&

@@ -47,9 +47,9 @@ export async function findServerClaims(
 }
 
 /**
- * Returns the PersistentVolumeClaims in `namespace` that belong to servers which the workloads connect to.
- * @param names the words that may be the names of those servers' Services
- * @param liveSecrets those of the workloads' Secrets that exist on the cluster
+ * Finds the servers in `namespace` that the workloads connect to, and returns their PersistentVolumeClaims.
+ * @param names the possible names of those servers' Services
+ * @param liveSecrets the live objects of the Secrets that the workloads use
  */
 async function selectClaims(
   namespace: string,
@@ -67,8 +67,8 @@ async function selectClaims(
     labels: pod.metadata.labels,
     references: podReferences({ ...pod, spec: { ...getObject(pod, "spec"), imagePullSecrets: [] } }),
   }));
-  // Collect the owners of the Secrets and Services that the workloads use. If an operator runs the server, one custom
-  // resource owns both those and the server's claims, so a claim that descends from such an owner is selected below.
+  // Collect the owners of the Secrets and Services that the workloads use. If an operator runs the server, the same
+  // custom resource also owns the server's claims. The loop below therefore selects the claims of these owners.
   const owners = new Set(
     [...liveSecrets, ...services].flatMap(({ metadata }) => metadata.ownerReferences ?? []).map(({ uid }) => uid),
   );
@@ -79,8 +79,8 @@ async function selectClaims(
       services.some((service) => isServiceOf(service, labels)) ||
       secrets.some((name) => references.has(`Secret/${name}`))
     );
-    // Also select a claim if its name contains the server's name, as in `data-postgres-0`. The search by Pods fails if
-    // the Service has no selector, or if the server is already uninstalled.
+    // Also select a claim if its name contains the server's name, as in `data-postgres-0`. `isServer` misses the claim
+    // if the Service has no selector, or if the server's Pods are already gone.
     const isNamed = listServerNames(claim).some((name) =>
       users.length === 0 ? names.has(name) : services.some(({ metadata }) => metadata.name === name)
     );
@@ -102,9 +102,11 @@ function listServerNames({ metadata: { name } }: Unstructured): string[] {
 }
 
 /**
- * Finds the host names of the form `SERVICE.NAMESPACE` in `settings`, and returns the Service names by namespace. A
- * match counts only if the namespace exists or, if namespaces cannot be listed, if `.svc` follows it. The caller puts
- * the namespace into requests, and other text from a Secret must not end up there.
+ * Finds the host names of the form `SERVICE.NAMESPACE` in `settings`, and returns the Service names by namespace.
+ *
+ * The caller puts each namespace into a request URL, so other text from a Secret must not pass as a namespace. A match
+ * therefore counts only if its namespace exists. If Convoy may not list namespaces, a match counts only if `.svc`
+ * follows it.
  */
 async function listRemoteServices(settings: string, reader: ClusterReader): Promise<Map<string, Set<string>>> {
   const hosts = [...settings.matchAll(/(?<![\w-])([a-z][a-z\d-]*)(?=\.([a-z\d-]+)(\.svc\b)?)/g)];

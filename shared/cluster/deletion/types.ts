@@ -23,7 +23,10 @@ export interface Client {
  * Says where to look for data that may need a Secret's generated values, such as a database that needs its password.
  */
 export interface SecretUses {
-  /** The PersistentVolumeClaims that may need the Secret, according to the Release's manifests. */
+  /**
+   * The workloads that use the Secret. If set, Convoy also looks for data on the servers that they connect to: the
+   * claims of in-cluster servers, and databases and object stores outside the cluster.
+   */
   claims: readonly ClaimUse[];
   /**
    * The workloads that use the Secret. If set, the claims of the in-cluster servers that they connect to count too, and
@@ -69,9 +72,9 @@ export interface DeleteOptions {
    */
   uses?: SecretUses | undefined;
   /**
-   * Whether the annotation `convoy.kumodo.io/delete-data` is on both the Secret and another of the Release's manifests
-   * that is not a Secret. Normally, that annotation on a Secret skips the check of `uses`. If this is true, the check
-   * still runs, so the Secret is not deleted while any remaining data may need it.
+   * If true, Convoy keeps this Secret while the data in `uses` may need it, although the Secret has the annotation
+   * `convoy.kumodo.io/delete-data`. True if the Release also has that annotation on an object of another kind, such as
+   * a PersistentVolumeClaim.
    */
   sharesDeleteData?: boolean;
   /** The manifest explicitly requests this deletion. That covers the object's own data, but not other objects. */

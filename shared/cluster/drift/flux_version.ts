@@ -10,17 +10,20 @@ import type { Unstructured } from "../../kube/client/mod.ts";
  * start of a digest or a commit hash. In a label, `_` replaces the `+`.
  */
 const REVISION = /(?<=\d\.\d+\.\d+(?:-[\w.-]{1,40})?)[+_][0-9a-f]{12}(?:\.\d+)?\b/g;
-/** With `valuesFiles`, the suffix can also be the generation of the HelmChart. */
+/**
+ * Like `REVISION`, but also matches a suffix such as `+3`. For a chart with `valuesFiles`, Flux can append the
+ * generation of its HelmChart object.
+ */
 const GENERATION = /(?<=\d\.\d+\.\d+(?:-[\w.-]{1,40})?)[+_](?:[0-9a-f]{12}(?:\.\d+)?|\d+)\b/g;
 const CHECKSUM = /^[0-9a-f]{64}$/;
-/** The fields of `spec` that have the chart's labels and cannot change, by kind. */
+/** Maps a kind to the immutable field of its `spec` that can contain the chart's labels. */
 const IMMUTABLE_TEMPLATES = new Map([["batch/v1 Job", "template"], ["apps/v1 StatefulSet", "volumeClaimTemplates"]]);
 
 type Same = (path: readonly Step[], live: JsonValue, desired: JsonValue) => boolean;
 
 /**
  * Returns a function that tells whether a live and a desired value differ only because of Flux's suffix on the chart
- * version. Returns undefined unless the Release only observes a HelmRelease that Flux still deploys.
+ * version. This applies only to a Release that observes a HelmRelease. For any other Release, returns undefined.
  *
  * The function also accepts a different checksum, as in the annotation `checksum/config`, because the hashed ConfigMap
  * has the suffix in its labels. A real change of that ConfigMap is still reported, as drift of the ConfigMap itself.

@@ -35,9 +35,8 @@ export const FLUX_FORCE = "kustomize.toolkit.fluxcd.io/force";
  */
 export function withLiveTracking(result: Unstructured, live: Unstructured, release?: Release): Unstructured {
   const { convertedFrom, render } = release?.spec ?? {};
-  // If the Release has Flux's `force` setting, treat the `force` annotation as tracking metadata, so that it is not
-  // compared. Flux keeps that setting in the Kustomization's spec, so the objects that it has applied lack the
-  // annotation.
+  // Flux keeps `force` in the Kustomization's spec. A converted Release expresses it as an annotation on each object,
+  // which the objects that Flux applied lack. Skip that annotation, or it would show as a difference.
   const isForced = convertedFrom?.force || render?.commonAnnotations?.[FLUX_FORCE] !== undefined;
   const metadata = { ...result.metadata };
   const keys = {
@@ -61,9 +60,13 @@ export function withLiveTracking(result: Unstructured, live: Unstructured, relea
 }
 
 /**
- * Says who deployed a live object, for a Release that was converted from an Argo CD or Flux object. Returns `own` if
- * that same Argo CD or Flux object deployed it, `other` if another application or Release did, and otherwise `none`. An
- * object without tracking metadata, such as a CRD under Argo CD, is `own` if the tool is one of its field managers.
+ * Says who deployed a live object, for a Release that was converted from an Argo CD or Flux application.
+ * - `own`: the tool deployed it for that same application.
+ * - `other`: another application or Release deployed it.
+ * - `none`: nothing shows who deployed it.
+ *
+ * Some objects have no tracking metadata, such as a CRD under Argo CD. They are `own` if the tool is one of their field
+ * managers.
  */
 export function findToolOwnership(live: Unstructured, release: Release): "own" | "other" | "none" {
   const { labels = {}, annotations = {}, managedFields = [] } = live.metadata;
@@ -78,7 +81,7 @@ export function findToolOwnership(live: Unstructured, release: Release): "own" |
     const id = annotations["argocd.argoproj.io/tracking-id"]?.split(":")[0];
     if (id !== undefined) return id === own ? "own" : "other";
     // Helm charts also set Argo CD's default tracking label, `app.kubernetes.io/instance`, so trust that label only if
-    // Argo CD has written the object. Compare it with the Application's name cut to 63 characters, as Argo CD cuts it.
+    // Argo CD has written the object. The label holds at most the first 63 characters of the Application's name.
     const label = isWritten || trackingLabel !== INSTANCE_LABEL ? labels[trackingLabel] : undefined;
     if (label !== undefined) return label === own.slice(0, 63).replace(/[^a-z0-9]+$/, "") ? "own" : "other";
   } else {
@@ -90,8 +93,8 @@ export function findToolOwnership(live: Unstructured, release: Release): "own" |
 }
 
 /**
- * Returns the key of Argo CD's custom tracking label (`application.instanceLabelKey`) if the object has that label for
- * this Application. The value may be a shortened form of the Application's name.
+ * Checks whether Argo CD's custom tracking label (`application.instanceLabelKey`) names this Release's Application,
+ * possibly in shortened form. If so, returns the label's key.
  */
 function findInstanceLabel({ metadata }: Unstructured, release: Release | undefined): string[] {
   const key = release?.spec.convertedFrom?.trackingLabel;
@@ -100,8 +103,8 @@ function findInstanceLabel({ metadata }: Unstructured, release: Release | undefi
 }
 
 /**
- * Returns the keys of the labels that a tool has set on a live object, whatever value the manifest has for them:
- * `app.kubernetes.io/managed-by` for Helm, and `app.kubernetes.io/instance` for Argo CD.
+ * Returns the keys of the labels that a tool has overwritten on a live object. Regardless of the manifest, Helm sets
+ * `app.kubernetes.io/managed-by`, and Argo CD sets `app.kubernetes.io/instance`.
  */
 function findOverwrittenLabels({ metadata: { labels, annotations, managedFields = [] } }: Unstructured): string[] {
   const isHelm = labels?.[MANAGED_BY_LABEL] === "Helm" && annotations?.["meta.helm.sh/release-name"] !== undefined;
@@ -112,7 +115,10 @@ function findOverwrittenLabels({ metadata: { labels, annotations, managedFields 
   return [...isHelm ? [MANAGED_BY_LABEL] : [], ...isArgo ? [INSTANCE_LABEL] : []];
 }
 
-/** Whether the object has the label of `buildMetadata: [managedByLabel]`, whose version differs between tools. */
+/**
+ * Whether the object has the label that Kustomize adds for `buildMetadata: [managedByLabel]`. The label contains
+ * Kustomize's version, which differs between tools.
+ */
 function hasKustomizeVersion({ metadata }: Unstructured): boolean {
   return /^kustomize-v\d/.test(metadata.labels?.[MANAGED_BY_LABEL] ?? "");
 }

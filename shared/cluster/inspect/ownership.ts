@@ -1,12 +1,12 @@
 /**
- * Decides which live objects belong to a Release. This module calls an object a "root" if it meets both conditions:
- * - The Release lists it in its inventory of objects, or as a hook. That alone proves nothing, because the inventory
- *   also lists objects that Convoy only observed or failed to apply.
- * - The live object has the owner label with the Release's UID, or Argo CD or Flux has deployed it for the application
- *   that the Release observes.
+ * Decides which live objects belong to a Release. An object belongs to it directly, as a "root", if both hold:
+ * - The Release lists it in its inventory or as a hook. That alone is not enough, because the inventory also lists
+ *   objects that Convoy only observed or failed to apply.
+ * - The live object has Convoy's owner label with the Release's UID. Alternatively, the Release observes an Argo CD or
+ *   Flux application, and that application deployed the object.
  *
- * Any other object, such as a Pod, belongs to the Release only if its chain of ownerReferences leads to a root. The
- * UIDs in the chain must match, and it must stay within one namespace.
+ * Any other object, such as a Pod, belongs to the Release only if its chain of ownerReferences leads to a root. Each
+ * reference must have the UID of the live owner, and the chain must stay within one namespace.
  * @module
  */
 import { goesToHub, type Release, type ReleaseInventory } from "../../api/mod.ts";

@@ -12,8 +12,8 @@ const CRDS: Resource = builtinResource(
 );
 
 /**
- * Returns the OpenAPI schema of a custom kind, or undefined if it has no CustomResourceDefinition that the client may
- * read.
+ * Returns the OpenAPI schema of a custom kind. Returns undefined if the kind has no CustomResourceDefinition, or if the
+ * client may not read it.
  */
 export async function readCrdSchema(
   client: KubeClient,

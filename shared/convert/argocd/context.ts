@@ -17,12 +17,11 @@ export interface Settings {
   /** If set, it receives `resource.exclusions`, which is otherwise only reported. */
   exclusions?: Exclusion[];
   /**
-   * If set, the conversion appends each Argo CD setting that Convoy does not reproduce and that concerns only some
-   * kinds, such as a Lua health check. `clusters` has patterns for the server URLs of the clusters on which a setting
-   * applies.
+   * If set, this list collects the Argo CD settings that Convoy does not reproduce for certain kinds, such as a Lua
+   * health check. `clusters` limits an entry to the clusters whose server URL matches one of its patterns.
    */
   kindDifferences?: (KindDifference & { clusters?: string[] })[];
-  /** Argo CD's sync timeout, if one is configured, but at least the default timeout of a Release. */
+  /** Argo CD's sync timeout, if one is configured. The conversion raises it to at least 5m, a Release's default. */
   timeout?: string;
   /** The value of `application.instanceLabelKey`. */
   trackingLabel?: string;
@@ -58,7 +57,7 @@ export interface ApplicationContext {
   /** Reports how to copy a Secret, and returns the name of the copy. Unset if the output is not printed. */
   needSecret?: ((origin: SecretOrigin) => string) | undefined;
   settings: Settings;
-  /** Maps the name of each Argo CD plugin to what Convoy renders with instead, such as Helm. */
+  /** Maps the name of each Argo CD plugin to the renderer that replaces it, such as Helm. */
   plugins?: ConvertSettings["plugins"];
   /** The references of all ImageUpdaters. */
   updaters?: readonly ApplicationRef[];

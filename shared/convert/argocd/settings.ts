@@ -68,8 +68,8 @@ const OTHER_PARAMETERS: [RegExp, string?][] = [
   [/^controller\.sync\.timeout\.seconds=[1-9]/, "it is raised to 5m, because a Release also waits for health"],
   [/^controller\.sync\.wave\.delay\.seconds=(?![0-2]$)/, "Convoy does not pause between waves"],
   [/^reposerver\.allow\.oob\.symlinks=true$/, "Convoy follows no symbolic link that leaves the repository"],
-  // Settings that match any of the remaining patterns get no warning. The next three patterns match the other, harmless
-  // values of the keys above, and the keys that are converted to Convoy's settings.
+  // The remaining entries have no text, so they give no warning.
+  // Harmless values of the keys above, and keys that Convoy converts to its own settings.
   [/^\w+\.(dryrun|enable\.(progressive\.syncs|git\.submodule)|sync\.(timeout|wave\.delay)\.seconds)=/],
   [/^reposerver\.(allow\.oob\.symlinks|include\.hidden\.directories)=/],
   [/^applicationsetcontroller\.(policy|enable\.(policy\.override|new\.git\.file\.globbing))=/],
@@ -87,7 +87,7 @@ const OTHER_PARAMETERS: [RegExp, string?][] = [
 ];
 
 /**
- * Whether the conversion reports that Convoy does not reproduce this setting.
+ * Whether this setting causes a conversion warning that is more than minor.
  * @param isParameter whether the key is in argocd-cmd-params-cm instead of argocd-cm
  */
 export function isReportedSetting(key: string, value: JsonValue, isParameter: boolean): boolean {

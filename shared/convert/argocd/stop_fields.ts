@@ -47,9 +47,9 @@ export function removeStopRules({ kind, spec }: JsonObject): void {
   if (!Array.isArray(rules)) return;
   spec[key] = rules.filter(isNeeded);
   if (!rules.some(isNeeded)) delete spec[key];
-  // If all ignore rules were removed above, also remove the sync option RespectIgnoreDifferences, which was added for
-  // them. Conversion warnings name sync options by index, so an extra option could change a warning, and with it a
-  // Release. If other ignore rules remain, keep the option, because they depend on it.
+  // The user adds the sync option RespectIgnoreDifferences together with the rules that `convoy switch` needs. If the
+  // Application has no other rules, remove the option too, so that the user's edit does not change the Release. The
+  // option could otherwise shift the index by which a warning in the Release names another sync option.
   const policy = getObject(spec, "syncPolicy");
   if (rules.length > 0 && !rules.some(isNeeded) && Array.isArray(policy.syncOptions)) {
     policy.syncOptions = policy.syncOptions.filter((option) => option !== RESPECT);

@@ -48,8 +48,9 @@ export async function readKustomization({ checkout, path, ignore }: Folder): Pro
  * Builds a folder as a Flux Kustomization does. Returns the objects before variables are substituted, each with the
  * file that defines it.
  * @param spec the spec of the Kustomization
- * @param isFollowed whether Convoy follows the repository, as opposed to a one-time `convoy import`. If so, folded YAML
- * scalars (`>`) are altered as Flux alters them. Otherwise, they stay as they are, and get a note (see folded_text.ts)
+ * @param isFollowed true if Convoy follows the repository, and false for a one-time `convoy import`. Flux adds a blank
+ * line before the indented lines of a folded YAML scalar (`>`). If true, the build adds that line too. If false, it
+ * adds a warning to the object's `notes` instead.
  * @throws RenderError, ConversionError
  */
 export async function buildLikeFlux(

@@ -125,9 +125,8 @@ export class Converter {
       getFolderSource: (folder) => this.#getFolderSource(node, conversion, folder),
     };
     const release = await (isChart ? convertHelmRelease : convertKustomization)(context);
-    // Flux does not restart a workload when its ConfigMaps or Secrets change, so turn that off in a Release that
-    // `convoy import` writes. When Convoy follows the repository, the Release's `spec.convertedFrom` already turns it
-    // off.
+    // By default, Convoy restarts a workload when its ConfigMaps or Secrets change. Flux does not, so `convoy import`
+    // turns the restarts off. In a followed repository, the Release's `spec.convertedFrom` already disables them.
     if (!node.cluster.isFollowed) release.render = { ...release.render as Spec, restartOnConfigChange: false };
     useFluxStatus(node, release, conversion);
     convertDeletion(node, release, conversion);
@@ -237,8 +236,8 @@ export class Converter {
         );
       }
       for (const note of node.notes) conversion.note(note);
-      // When Convoy follows a repository, an object without a file is an entry point, which `convoy bootstrap` has
-      // copied from the cluster. It needs no warning that the object on the cluster may differ from the one in Git.
+      // An entry point is a Flux object that `convoy bootstrap` copied from the cluster. It has no file in the followed
+      // repository, so omit the warning that it may differ from Git.
       readInstructions(conversion.fields.at("metadata"), node.cluster.isFollowed && !node.location);
       return convert(conversion);
     }, node.cluster.label);

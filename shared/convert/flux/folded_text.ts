@@ -10,9 +10,9 @@ import type { Substituted } from "./variables.ts";
 const MAX_TEXTS = 100;
 
 /**
- * Adds a note to each object that has a folded YAML scalar (`>`) with indented lines, because its value will change.
- * Flux adds a blank line before those lines when Kustomize writes the scalar as YAML. A Release that `convoy import`
- * writes does not add that line.
+ * Adds a warning to the `notes` of each object that has a folded YAML scalar (`>`) with indented lines. Flux adds a
+ * blank line before those lines, but a Release from `convoy import` does not. The value on the cluster therefore
+ * changes when Convoy takes over.
  */
 export async function noteFoldedText(
   { objects, files = new Set() }: BuiltFolder,

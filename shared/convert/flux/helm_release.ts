@@ -158,8 +158,8 @@ async function readChart(context: ReleaseContext): Promise<Chart> {
 }
 
 /**
- * Converts a HelmRelease's `spec.chart.spec` that has the fields of an OCIRepository instead of those of a HelmChart.
- * helm-controller creates an OCIRepository from such a spec.
+ * Converts a HelmRelease whose `spec.chart.spec` describes an OCIRepository instead of a HelmChart. In Flux,
+ * helm-controller creates that OCIRepository.
  */
 function readInlineRepository({ node, conversion, spec }: ReleaseContext): Chart {
   const template = spec.at("chart.spec");

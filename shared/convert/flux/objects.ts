@@ -197,7 +197,7 @@ export class FluxCluster {
   offline: { repository: string } | undefined;
   /** The controllers' `--default-service-account`, by the kind that they reconcile. */
   readonly defaultAccounts = new Map<string, string>();
-  /** The Secret in kustomize-controller's `--sops-age-secret`. */
+  /** The Secret that kustomize-controller's flag `--sops-age-secret` names. */
   defaultAgeSecret: { namespace: string; name: string } | undefined;
   /** The flags of the controllers. Undefined if these are not in the input. */
   flags: Set<string> | undefined;

@@ -9,9 +9,12 @@ import { type FluxCluster, type FluxNode, isFluxObject, type Substitute } from "
 
 const NAME = new RegExp(VARIABLE_NAME);
 const CLUSTER_VARIABLE = "which only the cluster can read";
-/** Matches the placeholders that {@link FluxCluster.inventsVariables} substitutes for unknown variables. */
+/** Matches the made-up value of a variable that only the cluster has, such as `placeholder-for-domain`. */
 export const INVENTED_VALUE = /\bplaceholder-for(-[a-z\d]+)+/g;
-/** Matches the fields that select the files to deploy. A placeholder in one of them would select no files. */
+/**
+ * Matches the fields that select the files to deploy. A made-up value there would select no files, so a Flux object
+ * gets no made-up values if such a field needs one.
+ */
 const SELECTING_FIELD = /^spec\.(path|components|sourceRef|chart|chartRef|url|ref)\b/;
 
 /** Returns the settings that are equivalent to `spec.postBuild`, or undefined if Flux substitutes nothing. */

@@ -54,7 +54,7 @@ export interface BuildMemory {
   /** The result has no `files`, and its HelmReleases have no values. */
   recall(node: FluxNode): Applied | undefined;
   /**
-   * Checks, before a Kustomization is built, that it is within the size limits of the conversion.
+   * Checks a Kustomization against the size limits of the conversion. It is called before the Kustomization is built.
    * @throws ConversionError if it leads to more Releases and sources than their parent Release can store
    */
   checkBuild(node: FluxNode): void;

@@ -187,8 +187,8 @@ class TreeConverter {
     conversion.blockers.push(...listBlockers(entry, context));
     for (const message of listKargoStages(entry)) {
       conversion.note(message);
-      // A blocker prevents `convoy switch` from handing the application over to Convoy. Add none if the application is
-      // already handed over, because the blocker would then stop Convoy from deploying its new commits.
+      // A blocker stops Convoy from deploying the application. Skip it if the user has already run `convoy switch` for
+      // the application, or its new commits would no longer be deployed.
       if (isSwitchWanted(this.following.root.settings, getObjectKey(entry.object))) continue;
       conversion.blockers.push({ reason: "Unsupported", message });
     }

@@ -24,7 +24,7 @@ const OTHER_RESTRICTIONS = [
 
 const KNOWN_PROJECT_FIELDS = [
   ...OTHER_RESTRICTIONS,
-  // A restriction in one of these fields is reported elsewhere, as a reason why `convoy switch` must not proceed.
+  // If one of these fields restricts an Application, `listBlockers` reports that, so they need no warning here.
   ...["sourceRepos", "destinations", "clusterResourceWhitelist", "namespaceResourceWhitelist", "syncWindows"],
   // These decide who may use Argo CD, and what it displays.
   ...["description", "roles", "sourceNamespaces", "orphanedResources"],
@@ -38,9 +38,8 @@ export function describeUnknownFields(project: JsonObject): string[] {
 }
 
 /**
- * Returns the settings of argocd-cm that Convoy does not reproduce, that concern only some kinds, and that apply to
- * `cluster`. An example is a Lua health check. The result includes kinds that the application may not have, because its
- * kinds are known only after it is rendered.
+ * Returns the kind-specific settings in argocd-cm, such as a Lua health check, that apply to `cluster` and that Convoy
+ * does not reproduce. The result includes kinds that the application does not use, because it is not rendered yet.
  */
 export function listKindDifferences(
   { settings, clusters }: ProjectContext,

@@ -55,8 +55,8 @@ const MAX_ENTRIES = 20_000;
  */
 const MAX_GENERATED = 12_000;
 /**
- * Matches what follows `apiVersion: argoproj.io/v1alpha1` in an object of Argo Workflows, Rollouts or Events, up to the
- * end of the `kind` line. These share their API group with Argo CD.
+ * Matches the `kind` line of an object of Argo Workflows, Rollouts or Events. These projects share their API group with
+ * Argo CD. The match starts right after `apiVersion: argoproj.io/v1alpha1`.
  */
 const OTHER_ARGO_KIND = /["']?\r?\n *kind: (Cluster|Cron)?(Workflow|Rollout|Analysis|Experiment|Event|Sensor)\w*\r?\n/;
 /** Only a source with such a text can render an object that configures Argo CD. */

@@ -100,9 +100,9 @@ export class ArtifactCheckout extends Checkout {
     view: FolderView = {},
   ): Promise<BuiltFolder> {
     await this.#countBuild();
-    // Include `computed` in the cache key, so that the folder is built again after that list changes. It lists the
-    // results that templates derive from values in a Secret (see computed_values.ts), and a second build verifies them.
-    // A cached build would repeat a chart's random output, which would then be mistaken for such a result.
+    // `computed` lists the values that templates derive from a Secret's values (see computed_values.ts). Convoy
+    // verifies the list by building the folder again, so a changed list must miss the cache. A cached build would
+    // repeat a chart's random output, which would then pass as a derived value.
     const computed = this.convert.computed?.length && hasEntryValue(settings) ? this.convert.computed : null;
     const key = sha256(
       canonicalJson([

@@ -33,11 +33,11 @@ export interface Assembled {
 }
 
 /**
- * Builds the final list of Releases and sources for a root, which is the Release that follows an Argo CD or Flux
- * repository and applies them as its children. It combines the results of converting this commit with the objects that
- * the root rendered last time, which stand in for applications that now fail to convert.
- * @param isStopped asks the cluster whether `convoy switch` still has the reconciliation of an Argo CD or Flux object
- * turned off. The object is given as `KIND NAMESPACE/NAME`
+ * Returns the Releases and sources that the root applies as its children. The root is the Release that follows an Argo
+ * CD or Flux repository. The children come from the conversion of this commit. If an application fails to convert, it
+ * keeps its objects from the root's previous render.
+ * @param isStopped asks the cluster whether an Argo CD or Flux object is still stopped by `convoy switch`. It takes the
+ * object as `KIND NAMESPACE/NAME`
  */
 export async function assemble(
   following: Following,
@@ -133,8 +133,8 @@ export function readOrigin(release: OutputObject): ConvertedFrom {
 }
 
 /**
- * Returns a stub with the kind, name and file of the Argo CD or Flux object `key`, which this commit's conversion has
- * not found. The details come from `previous`, the Releases of the last conversion.
+ * Returns a stub for an Argo CD or Flux object that is missing from this commit's conversion. The stub has only a kind,
+ * a name and a file. These come from `previous`, the Releases of the last conversion.
  */
 function recallObject(previous: readonly OutputObject[], key: string): InputObject | undefined {
   const origin = previous.map(readOrigin).find((one) => formatOrigin(one) === key);

@@ -15,21 +15,24 @@ import { isRelease, readOrigin } from "./assemble.ts";
 
 const MIB = 2 ** 20;
 /**
- * The size limit for a request to Convoy's API server, minus room for metadata and for the placeholder Releases that
- * stand in for objects which fail to convert because of their size.
+ * The size limit for a request to Convoy's API server, minus a reserve. The reserve is for metadata and for placeholder
+ * Releases, which replace the objects that are too large to convert.
  */
 const MAX_REQUEST_BYTES = 3 * MIB - 16 * 1024;
 /**
- * The bytes that each child adds to the root's ReleaseInventory, not counting its kind, namespace and name. It is the
- * size in the request that records the children's health, because that is the largest write to the inventory.
+ * The bytes that each child adds to the root's ReleaseInventory, not counting its kind, namespace and name. The figure
+ * applies to the largest write to the inventory, which records the children's health.
  */
 const ENTRY_BYTES = 244;
-/** The limits on the bytes and the JSON values in all manifests that one Release renders, minus room for labels. */
+/**
+ * Limits on the total size of the root's children, in bytes and in the number of JSON values. They are below the limits
+ * for a Release's manifests, to leave room for labels.
+ */
 const MAX_TOTAL_BYTES = 60 * MIB;
 const MAX_TOTAL_VALUES = 1_400_000;
 /**
- * Decides which object is blamed for exceeding a limit. If one child accounts for at least this fraction of the size
- * that its parent has added, only the child fails to convert. Otherwise, the parent fails.
+ * Decides which object is blamed for exceeding a limit. If one child causes at least this fraction of its parent's
+ * growth, only the child fails to convert. Otherwise, the parent fails.
  */
 const MAIN_SHARE = 0.9;
 
@@ -40,8 +43,8 @@ interface Limit {
   measure(object: OutputObject): number;
   message: string;
   /**
-   * Whether this is the size limit of the root's ReleaseInventory. The inventory also lists placeholder Releases for
-   * objects that failed to convert, and the children that this commit removes, until they are pruned.
+   * Whether this is the size limit of the root's ReleaseInventory. An object that fails to convert still takes up room
+   * there, as a placeholder Release. A child that this commit removes also stays there until it is pruned.
    */
   isInventory?: boolean;
 }
@@ -63,8 +66,8 @@ const LIMITS: readonly Limit[] = [{
 }];
 
 /**
- * How much the Releases of an Argo CD or Flux object and of its descendants have grown since the last conversion, in
- * the unit of the exceeded `Limit`.
+ * How much the Releases of an Argo CD or Flux object and of its descendants have grown since the last conversion.
+ * `amount` counts bytes or JSON values, depending on which limit is exceeded.
  */
 interface Growth {
   amount: number;

@@ -1,5 +1,5 @@
 /**
- * Checks that hiding confidential values has not changed the Releases that a merged commit converts to.
+ * Checks that a merged commit converts to the same Releases whether or not confidential values are hidden.
  *
  * `convoy bootstrap` copies the top Argo CD or Flux object from the cluster, and "hides" its possibly confidential
  * values: it moves each to a Secret, and leaves a reference such as `convoy_private_…` in its place. A template that
@@ -31,8 +31,8 @@ type Values = Record<string, string>;
 /**
  * Converts a commit, and ensures that no wrong value is deployed:
  * 1. It converts the commit once with the references and once with the Secret's values, and compares the results.
- * 2. If they differ, it converts again, and fills in those values that occur in the commit's files and so are not
- *    secret.
+ * 2. If they differ, it looks for the hidden values in the commit's files. A value that occurs there is not secret, so
+ *    it converts again with that value filled in.
  * 3. It blocks the deployment of each application that still differs.
  * @param root the Release that follows the repository. If `root.check` already has the result of these steps, the
  * commit is converted only once, and `values` is not used
@@ -73,9 +73,9 @@ export async function convertChecked(
 }
 
 /**
- * Whether a template may have received a reference in place of a hidden value, so that the second conversion is needed.
- * For Helm and Kustomize, the settings of each build show that. Flux's variables and the templates of an ApplicationSet
- * are evaluated outside of builds, so they are assumed to have received one if any value is hidden.
+ * Whether a template may have received a reference in place of a hidden value. If so, the commit must be converted
+ * again with the real values. For Helm and Kustomize, the settings of each build show whether it got a reference.
+ * Flux's variables and ApplicationSet templates leave no such record, so with those, any hidden value counts.
  */
 function mayHaveComputed({ following: { root: { settings }, report }, builds }: ConvertedRepository): boolean {
   return hasEntryValue(settings.objects) &&
@@ -109,8 +109,8 @@ function findWrong(
   const [own, right] = [hidden, real].map(({ objects }) => new Map(objects.map((one) => [getId(one), one])));
   const wrong = [...hidden.objects, ...real.objects.filter((one) => !own!.has(getId(one)))]
     .filter((one) => !isEquivalent(own!.get(getId(one)) ?? null, right!.get(getId(one)) ?? null, values));
-  // Find the sources, such as GitRepositories, that exist in both conversions but differ. A source that exists in only
-  // one of them can be skipped, because the Releases that name it differ too, and so are already in `wrong`.
+  // Find the sources, such as GitRepositories, that exist in both conversions but differ. Skip a source that exists in
+  // only one conversion. Its Releases differ too, because they name it, so they are already in `wrong`.
   const sources = wrong.filter((one) => !isRelease(one) && own!.has(getId(one)) && right!.has(getId(one)));
   const names = new Set(sources.map(({ metadata }) => metadata.name));
   const readers = hidden.objects.filter((one) =>

@@ -1,10 +1,11 @@
 /**
- * Corrects the results that templates compute from a hidden value, which is a confidential value that was moved to a
- * Secret and replaced with a reference (see extract_entry_values.ts). For example, an app of apps may pass the base64
- * form of a password to a child. The template encodes the reference instead of the password, so its result is wrong.
+ * Corrects the results that templates compute from a hidden value. That is a confidential value which Convoy has moved
+ * to a Secret and replaced with a reference (see extract_entry_values.ts). For example, an app of apps may pass a
+ * base64-encoded password to a child. Its template then encodes the reference instead of the password.
  *
- * The correct result is therefore stored in the Secret too. `spec.render.convert.computed` records the field and a
- * digest of the wrong result, so that later conversions can replace that result with a reference to the correct one.
+ * Convoy therefore stores the correct result in the Secret too, and records the field and a digest of the wrong result
+ * in `spec.render.convert.computed`. Later conversions recognize the wrong result by that digest, and replace it with a
+ * reference to the correct one.
  * @module
  */
 import { type ConvertSettings, ENTRY_JSON_PREFIX, ENTRY_VALUE_FIELD } from "../../api/mod.ts";
@@ -15,8 +16,8 @@ import { sha256 } from "../../hub/mod.ts";
 export type ComputedField = NonNullable<ConvertSettings["computed"]>[number];
 
 /**
- * Matches the fields of a Release that accept any JSON, such as Helm values. Only in these can a reference, which is a
- * string, replace a value of another type without violating the Release's schema.
+ * Matches the fields of a Release that accept any JSON, such as Helm values. A reference is a string, so it can replace
+ * a number or an object only in these fields. Elsewhere, that would violate the Release's schema.
  */
 const FREE_FORM = /\.(values|withoutParameters)\./;
 
@@ -51,8 +52,8 @@ export function findComputedFields(
 }
 
 /**
- * Returns a copy of a Release's `spec.render`. Each value whose field and digest are listed in `computed` is replaced
- * with a reference to the correct value in the Secret.
+ * Returns a copy of a Release's `spec.render` with the wrong results corrected. `computed` identifies each wrong result
+ * by its field and digest. The copy has a reference to the correct value in its place.
  */
 export function replaceComputedFields(
   origin: string,

@@ -13,7 +13,7 @@ import type { SourceFiles } from "../../render/pipeline/mod.ts";
 import { REDACTED } from "../credentials.ts";
 import { getObjectKey } from "../objects.ts";
 
-/** The fields of either tool whose content is passed on to manifests. */
+/** Matches the fields whose content Argo CD or Flux passes on to manifests. */
 const VALUE_FIELD =
   /^(values|valuesObject|parameters|env|substitute|patches|commonAnnotations|extVars|tlas|elements|info|annotations)$/;
 /**
@@ -33,7 +33,8 @@ const SYNTAX = new RegExp(
  */
 const SEPARATOR = /(\$?\{\{.*?\}\}|\$\{[^}]*\}+|\$\$|\s*\n\s*|^\s+|\s+$)/;
 /**
- * Like {@link SEPARATOR}, for a parameter. There, Argo CD expands `$NAME`, and Helm interprets backslashes and `{a,b}`.
+ * Matches the parts of a parameter, such as a Helm parameter, that are never replaced. Besides {@link SEPARATOR}, these
+ * are `$NAME`, which Argo CD expands, and backslash escapes and `{a,b}`, which Helm interprets.
  */
 const PARAMETER_SEPARATOR = new RegExp(`(${SEPARATOR.source.slice(1, -1)}|${/\$\w+|\\.|^\{.*\}$/.source})`);
 const EXPRESSION = /\$?\{\{.*?\}\}|\$\{[^}]*\}+/g;
@@ -142,7 +143,7 @@ function visit(value: JsonValue, path: string, isValue: boolean, replace: Replac
   const isVariable = /^\.(data|spec\.postBuild\.substitute)\.[^.]+$/.test(path);
   if (/\.(helm\.values|patches\.patch)$/.test(path)) return visitYaml(value, path, replace);
   if (isVariable && /^[[{"']/.test(value) && tryParseDocuments(value)) {
-    // Format the value as JSON, which needs no line breaks, because Flux removes those from a variable.
+    // Write the result as one line of JSON. Flux removes line breaks from a variable, which would break YAML.
     return visitYaml(value, path, replace, stringifyJson);
   }
   const isParameter = /\.(helm\.parameters|plugin\.env|extVars|tlas)\.value$/.test(path);

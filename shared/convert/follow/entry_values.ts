@@ -1,6 +1,7 @@
 /**
- * Lets converted Releases read hidden values. Those are possibly confidential values of the top Argo CD or Flux object,
- * which were moved to a Secret and replaced with references such as `convoy_private_…` (see extract_entry_values.ts).
+ * Lets converted Releases read hidden values. The top Argo CD or Flux object of a repository can have confidential
+ * values. extract_entry_values.ts "hides" them: it moves them to a Secret, and leaves references such as
+ * `convoy_private_…` in their place.
  * @module
  */
 import { ENTRY_NUMBER_PREFIX, ENTRY_VALUE, ENTRY_VALUE_FIELD, ENTRY_VALUE_PREFIX } from "../../api/mod.ts";
@@ -13,9 +14,9 @@ const TRACE = new RegExp(
 );
 
 /**
- * Whether `value` has a reference to a hidden value that will not be replaced when the Release is rendered. That is the
- * case if the reference is outside the fields of `ENTRY_VALUE_FIELD`, or if a template has altered it, for example by
- * encoding it as base64.
+ * Whether `value` has a reference to a hidden value that the Release's render cannot resolve. The render resolves
+ * references only in certain fields, such as `values` and `patches`. It also misses a reference that a template has
+ * altered, for example by encoding it as base64.
  */
 export function hasUnusableEntryValue(value: JsonValue, isResolved = false): boolean {
   if (typeof value !== "object") return TRACE.test(isResolved ? `${value}`.replace(ENTRY_VALUE, "") : `${value}`);
@@ -35,8 +36,8 @@ export function addEntryValuesSecrets(spec: JsonObject, names: readonly string[]
     !names.includes(String(from["name"]))
   );
   render["substitute"] = {
-    // If the Release did not substitute variables before, choose `WithVariables`. Adding the Secrets then resolves the
-    // references, but does not start to replace `${NAME}` in the manifests.
+    // The Secrets' entries do not count as variables. With `WithVariables`, a Release that has no variables therefore
+    // still leaves `${NAME}` in its manifests as it is.
     ...render["substitute"] as JsonObject ?? { strategy: "WithVariables" },
     variablesFrom: [...others, ...names.map((name) => ({ kind: "Secret", name }))],
   };

@@ -37,7 +37,7 @@ export interface EntryValues {
   /** The data for the Secret that stores the hidden values. */
   values: Record<string, string>;
   /**
-   * The fields whose value may be confidential, but stays as plain text in `settings`, because moving it to the Secret
+   * The fields that keep a possibly confidential value as plain text in `settings`. Moving such a value to the Secret
    * would change the converted Releases.
    */
   readable: string[];
@@ -51,13 +51,13 @@ type Split = Pick<EntryValues, "settings" | "values">;
  * Hides the possibly confidential values in `settings`, which entry_texts.ts calls "texts". Returns the settings with
  * references in their place, and the data for the Secret.
  *
- * A text is not hidden if it is public anyway. That is the case if it occurs in the repository, or in an ordinary
- * setting of an application, such as a name, a namespace or a URL.
+ * A text stays readable if it is public anyway: it occurs in the repository, or in an ordinary setting of an
+ * application, such as a name, a namespace or a URL.
  * @param live the Argo CD or Flux objects on the cluster
  * @param open opens the repository. If it returns undefined, the repository is assumed to contain none of the texts
- * @param mustMatch if true, a text is not hidden if hiding it would change a converted Release. For numbers, that rule
- * always applies
- * @param salt if set, a reference's ID is derived from the salt and the text, instead of from the field with the text
+ * @param mustMatch if true, a text also stays readable if hiding it would change a converted Release. This rule always
+ * applies to numbers
+ * @param salt if set, a reference's ID comes from the salt and the text. By default, it comes from the text's location
  */
 export async function extractEntryValues(
   settings: ConvertSettings,
@@ -109,8 +109,8 @@ export async function extractEntryValues(
 }
 
 /**
- * Hides the same values in `settings` that an earlier call of {@link extractEntryValues} with this `salt` has hidden,
- * as identified by `keys`. A value that has changed since then has a different key, and so is not hidden.
+ * Hides values in `settings` again, using the `salt` and `keys` from an earlier call of {@link extractEntryValues}. If
+ * a value has changed since that call, its key is different, so it stays readable.
  */
 export function applyEntryReferences(
   settings: ConvertSettings,

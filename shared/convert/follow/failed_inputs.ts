@@ -1,7 +1,7 @@
 /**
- * Computes a digest of the files that an Argo CD or Flux object reads, if the object cannot be converted. The digest is
- * stored in the object's Release. A commit that edits one of the files therefore changes the Release, and is seen to
- * affect the application although nothing can be rendered for it.
+ * Computes a digest of the files that an Argo CD or Flux object reads, for an object that fails to convert. The
+ * object's Release stores the digest, so a commit that edits one of the files changes the Release. A plan can then show
+ * that the commit affects the application, although Convoy cannot render it.
  * @module
  */
 import { posix } from "node:path";
@@ -29,9 +29,10 @@ const DEPLOYING_KIND = /\bkind"?:\s*["']?(Application|Kustomization|HelmRelease)
 const TOOL_API = /^(argoproj\.io|(kustomize|helm)\.toolkit\.fluxcd\.io)\//;
 
 /**
- * Returns a digest of the object's spec, and of the files that it reads now or has read in its last successful build.
- * If no build has succeeded, the digest also covers the files of the Argo CD or Flux objects that those files define,
- * such as the children of an app of apps. Those objects have no Releases yet that could record a change.
+ * Returns a digest of the object's spec and its input files. These include the inputs of its last successful build.
+ *
+ * If no build has succeeded, the digest also covers the inputs of the object's descendants, such as the children of an
+ * app of apps. Those have no Releases yet that could record a change.
  */
 export async function digestFailedInputs(following: Following, from: InputObject): Promise<string> {
   const checkout = following.checkout as ArtifactCheckout;
@@ -95,8 +96,8 @@ function listArgoPaths(following: Following, spec: JsonValue): Paths {
 
 /**
  * Returns the folders and values files that a Kustomization or a HelmRelease reads.
- * @param isEntry whether the object is a Kustomization without a parent. That one is known to read this repository, so
- * the result may include the repository's top folder
+ * @param isEntry whether the object is a Kustomization without a parent, which always reads the followed repository.
+ * Any other object may read another repository, so the result omits the top folder (`.`) for it
  */
 function listFluxPaths(spec: JsonValue, isEntry: boolean): Paths {
   const chart = getField(spec, "chart", "spec");

@@ -53,9 +53,8 @@ export function restrictTakeovers(following: Following, cluster: FluxCluster): v
 }
 
 /**
- * Reports each Flux object whose `dependsOn` has a `readyExpr` for an object that was handed over to Convoy with
- * `convoy switch`. Flux no longer updates that dependency, so the expression may never become true, and Flux can wait
- * forever.
+ * Reports the Flux objects that may wait forever for a dependency. After `convoy switch` hands a dependency over to
+ * Convoy, Flux no longer updates it. A `readyExpr` for it in `dependsOn` may then never become true.
  *
  * If this commit adds the expression, the dependent object fails to convert. If the expression existed before, the
  * object only gets a warning, so that the user can finish an interrupted `convoy switch` of both objects.

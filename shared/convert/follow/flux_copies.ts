@@ -1,7 +1,7 @@
 /**
- * Warns about applications that depend on an object that a ResourceSet of the Flux Operator generates. Convoy does not
- * evaluate ResourceSets. It has only the copy of the generated object that `convoy bootstrap` took from the cluster, so
- * it misses later changes to that object.
+ * Warns if an application depends on an object from a ResourceSet of the Flux Operator. Convoy does not evaluate
+ * ResourceSets. `convoy bootstrap` copies the generated object from the cluster once, so Convoy misses later changes to
+ * it.
  * @module
  */
 import { isSwitchWanted } from "../../api/mod.ts";
@@ -21,10 +21,10 @@ export function reportCopies({ report, root: { settings } }: Following, cluster:
   for (const node of [...cluster.nodes.values()].filter(deploys)) {
     const outcome = report.all.get(node.key);
     if (!outcome) continue;
-    // List the objects that must not be outdated copies, because the application would then get no new versions: the
-    // Kustomization or HelmRelease itself, and its sources. Leave out a Kustomization that applies other Flux objects,
-    // because Flux keeps running it until the migration is finished. Also leave out a HelmRepository and the source of
-    // the branch that Convoy follows, because neither fixes a version.
+    // `frozen` lists the objects that select the application's version, so an outdated copy of one would stop its
+    // updates. These are the Kustomization or HelmRelease itself and its sources, except:
+    // - A Kustomization that applies other Flux objects. Flux keeps running it until the migration is finished.
+    // - A HelmRepository, or the source of the branch that Convoy follows. Neither selects a version.
     const frozen = [
       ...node.content?.hasFluxObjects ? [] : [node],
       ...listSources(node).filter((source) => source.kind !== "HelmRepository" && !cluster.findFollowed!(source)),
@@ -37,8 +37,8 @@ export function reportCopies({ report, root: { settings } }: Following, cluster:
         frozen.includes(used) ? MOVE : "run convoy bootstrap again after a commit changes it"
       }`;
       outcome.differences.push(message);
-      // A blocker prevents `convoy switch` from handing the application over to Convoy. Add none if the application is
-      // already handed over, because the blocker would then stop Convoy from deploying its new commits.
+      // A blocker stops Convoy from deploying the application. Skip it if the user has already run `convoy switch` for
+      // the application, or its new commits would no longer be deployed.
       if (frozen.includes(used) && !isSwitchWanted(settings, node.key)) {
         outcome.blockers = [...outcome.blockers ?? [], { reason: "Unsupported", message }];
       }

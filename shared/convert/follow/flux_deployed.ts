@@ -1,6 +1,6 @@
 /**
- * Keeps an upgrade of Convoy from changing what a Release deploys, once the Release has taken over from Flux. A newer
- * Convoy may convert the same Flux object to a different Release spec.
+ * Keeps a Release's settings stable across upgrades of Convoy, once the Release has taken over from Flux. Otherwise a
+ * newer Convoy could convert the same Flux object differently, and so change the deployed objects.
  * @module
  */
 import type { ReleaseSpec } from "../../api/mod.ts";
@@ -12,10 +12,13 @@ import type { Following } from "./following.ts";
 import type { Takeovers } from "./takeover.ts";
 
 /**
- * Keeps three settings as they were in the previous spec of each Release that has taken over from Flux, unless a commit
- * has changed them: the force annotation, the absence of a decryption key, and an image that has a digest but no tag. A
- * newer Convoy may convert them differently, for example by adding the tag. That would start a rollout, which can
- * restart Pods and rerun a Job that its TTL has removed.
+ * Keeps three settings from the previous spec of each Release that has taken over from Flux:
+ * - The force annotation stays while the Flux object sets `force`.
+ * - A Release without a decryption key does not get the default key from `--sops-age-secret`.
+ * - An image with a digest but no tag stays without a tag until a commit changes the image.
+ *
+ * A newer Convoy may convert these settings differently. That would start a rollout, which can restart Pods and rerun a
+ * Job that its TTL has removed.
  */
 export function keepDeployedSettings({ root, report }: Following, takeovers: Takeovers): void {
   const previous = new Map(root.previous.objects.filter(isRelease).map((one) => [one.metadata.name, one]));

@@ -24,10 +24,11 @@ export function hidePrivateConfigMaps(following: Following, outcome: Outcome, cl
 }
 
 /**
- * Makes the Release for a HelmRelease with `spec.kubeConfig` read the ConfigMaps that are not in Git as Secrets. Such a
- * Release reads its `valuesFrom` from copies in Convoy's API server, where the role `view` can read every ConfigMap. An
- * existing Release keeps the kind that it already reads, because no copy of the other kind exists.
- * @returns the copies that stay ConfigMaps although their originals are not in Git, as `NAMESPACE/NAME`
+ * Keeps the role `view` from reading the private ConfigMaps of a HelmRelease that has `spec.kubeConfig`. Its Release
+ * reads copies of them from Convoy's API server, where that role can read every ConfigMap. This function therefore
+ * changes their kind to Secret in the Release's `valuesFrom`. An entry that the Release already had keeps its kind,
+ * because its copy exists only as that kind.
+ * @returns the copies of private ConfigMaps that remain ConfigMaps, as `NAMESPACE/NAME`
  */
 function hideHubCopies(
   { root, report }: Following,

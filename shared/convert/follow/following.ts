@@ -35,8 +35,8 @@ export interface Root {
   previous: { objects: readonly OutputObject[]; outlines?: string | undefined };
   check?: EntryCheck | undefined;
   /**
-   * The names of the Secrets with the values that were hidden from `settings.objects`, the Argo CD or Flux objects that
-   * are applied by hand. The default is `name` followed by `-entry-values`.
+   * The names of the Secrets that store the confidential values from `settings.objects`, the manually applied Argo CD
+   * or Flux objects. The default is `name` followed by `-entry-values`.
    */
   secrets?: readonly string[];
   /**
@@ -51,9 +51,10 @@ export function listValuesSecrets({ name, secrets }: Root): readonly string[] {
 }
 
 /**
- * Corrections for a conversion whose input has hidden values. Values in the top Argo CD or Flux objects can be
- * confidential, so they are moved to a Secret and replaced with references. `convertChecked` converts the repository
- * with the references and with the real values, and these corrections cover what differs. They contain no secrets.
+ * Corrections for a conversion whose input has hidden values. A hidden value is a possibly confidential value that
+ * Convoy has moved to a Secret and replaced with a reference. `convertChecked` converts the repository once with the
+ * references and once with the real values, and derives the corrections from the differences. The corrections contain
+ * no confidential data.
  */
 export interface EntryCheck {
   /**
@@ -62,11 +63,14 @@ export interface EntryCheck {
    */
   revealed: Record<string, string>;
   /**
-   * The Argo CD or Flux objects whose Releases would still be wrong with references, as `KIND NAMESPACE/NAME`. They
-   * keep their previous Releases, so that no wrong value is deployed.
+   * The Argo CD or Flux objects whose Releases are wrong even with `revealed`, as `KIND NAMESPACE/NAME`. Convoy does
+   * not deploy their new Releases.
    */
   held: readonly string[];
-  /** The sources that would still be wrong with references, as `KIND/NAME`. They keep their previous spec. */
+  /**
+   * The sources, such as GitRepositories, that are wrong even with `revealed`, as `KIND/NAME`. They keep their previous
+   * spec.
+   */
   heldSources: readonly string[];
 }
 
@@ -152,8 +156,8 @@ export class Following extends Collector {
   }
 
   /**
-   * Whether the object's children are those that its last successful build found at an earlier commit, because it
-   * cannot be built at this commit.
+   * Whether the object's list of children comes from an earlier commit. If the object cannot be built at this commit,
+   * the list from its last successful build is reused.
    */
   isRecalled(key: string): boolean {
     return this.#outlines.has(key) && this.#outlines.get(key) === this.#earlierOutlines?.get(key);

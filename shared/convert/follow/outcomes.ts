@@ -37,8 +37,8 @@ export class Outcomes implements Findings {
   readonly #notes = new Map<string, string[]>();
 
   /**
-   * @param lacksEntryValue the message for an object that cannot be converted correctly, because it needs a value that
-   * was hidden from the top Argo CD or Flux objects and is kept in a Secret
+   * @param lacksEntryValue the message to report if an object needs a hidden value and so cannot be converted
+   * correctly. A hidden value is one that was moved from the top Argo CD or Flux objects to a Secret
    */
   constructor(readonly lacksEntryValue: string, private readonly computed: readonly ComputedField[] = []) {}
 
@@ -65,9 +65,9 @@ export class Outcomes implements Findings {
   }
 
   /**
-   * Keeps Convoy from deploying an object that was converted with a reference in place of a hidden value that it needs.
-   * If the object has a Release or a ReleaseSet, this adds a reason for `convoy switch` to refuse it. Otherwise it
-   * records the conversion as failed.
+   * Keeps Convoy from deploying an object. Call it if the object needs a hidden value, but was converted with only a
+   * reference to that value. If the object has a Release or a ReleaseSet, `convoy switch` then refuses it. Otherwise
+   * its conversion counts as failed.
    */
   hold(from: InputObject): void {
     const message = this.lacksEntryValue;

@@ -19,8 +19,8 @@ export class Takeovers {
 
   /**
    * @param previous the `spec.convertedFrom` of each Release from the previous conversion of the repository, if any
-   * @param stopped the keys from {@link listReturning} whose objects the cluster shows as still stopped by
-   * `convoy switch`
+   * @param stopped the objects that have returned to Git and that `convoy switch` still has stopped on the cluster, as
+   * `KIND NAMESPACE/NAME`
    */
   constructor(
     private readonly settings: ConvertSettings,
@@ -31,9 +31,9 @@ export class Takeovers {
   }
 
   /**
-   * Returns those `keys` whose objects `convoy switch` has handed over to Convoy, and that are back in Git after being
-   * absent from the previous conversion. Argo CD may have deleted such an object meanwhile. Flux never does, so for
-   * Flux the list is empty.
+   * Returns the `keys` of the objects that `convoy switch` handed over to Convoy, that then left Git, and that are back
+   * in this commit. Argo CD may have pruned such an object meanwhile. Flux never prunes a switched object, so for Flux
+   * the list is empty.
    */
   listReturning(keys: Iterable<string>): string[] {
     const { settings } = this;
@@ -45,8 +45,8 @@ export class Takeovers {
   decide(key: string): Takeover {
     const { settings } = this;
     const time = settings.finished ? undefined : findSwitchTime(settings, key);
-    // Let Convoy deploy an Application that is back in Git only if the cluster shows that `convoy switch` still has it
-    // stopped. If Argo CD pruned it while it was gone from Git, Argo CD recreates it as an active one and deploys it.
+    // If an Application is back in Git, Convoy may deploy it only if the live Application is still stopped. If Argo CD
+    // has pruned it meanwhile, Argo CD recreates it unstopped, and both tools would deploy it.
     const isLost = this.listReturning([key]).length > 0 && !this.stopped.has(key);
     const hasLapsed = isLost || this.#last?.get(key)?.lapsedSwitch === time;
     const lapsedSwitch = hasLapsed ? time : undefined;

@@ -1,7 +1,6 @@
 /**
- * Simulates what Argo CD or Flux deletes when its repository changes. Plans use this for the applications that the tool
- * still deploys. For those that Convoy has taken over, `decideConvertedChildren` decides instead, and moving one to
- * another parent deletes nothing.
+ * Simulates what Argo CD or Flux deletes when its repository changes. Plans use this only for the applications that the
+ * tool still deploys. `decideConvertedChildren` handles those that Convoy has taken over.
  * @module
  */
 import type { ToolNode } from "../objects.ts";
@@ -11,8 +10,8 @@ export type ToolTree = ReadonlyMap<string, ToolNode>;
 
 export interface ToolDeletion {
   /**
-   * Why the tool may delete the Application, Kustomization or HelmRelease itself. Unset if that object is removed from
-   * Git but stays on the cluster, as when its parent does not prune.
+   * The change that may make Argo CD or Flux delete this Application, Kustomization or HelmRelease. Unset if the object
+   * is removed from Git but stays on the cluster, for example because its parent does not prune.
    */
   cause: string | undefined;
   /** Whether the tool then deletes what the application has deployed. */
@@ -20,8 +19,9 @@ export interface ToolDeletion {
 }
 
 /**
- * Returns a `ToolDeletion`, by `KIND NAMESPACE/NAME`, for each application that is removed from Git or that Argo CD or
- * Flux may delete. The latter includes one that moves to another parent, because the old parent may prune it first.
+ * Returns a `ToolDeletion` for each application that is removed from Git, or that Argo CD or Flux may delete. The keys
+ * are `KIND NAMESPACE/NAME`. Moving an application to another parent can delete it too, because the old parent may
+ * prune it first.
  */
 export function simulateDeletions(before: ToolTree, after: ToolTree): Map<string, ToolDeletion> {
   const findCause = (key: string): string | undefined => {

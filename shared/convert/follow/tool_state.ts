@@ -11,9 +11,8 @@ import { SKIP_RECONCILE } from "../argocd/stop_fields.ts";
  * - `Active`: it does. This includes an Application with manual sync.
  * - `Suspended`: a user has turned the object off.
  * - `Stopped`: `convoy switch` has turned it off.
- * - `Detached`: a Flux object that `convoy switch` stopped is running again, as while it is handed back to Flux, but
- *   still has the annotation `reconcile: disabled`. Its parent Kustomization therefore does not update its spec from
- *   Git.
+ * - `Detached`: Flux runs the object again after a `convoy switch`, but its parent Kustomization does not update it
+ *   from Git, because it still has the annotation `reconcile: disabled`. This happens while it is handed back to Flux.
  */
 export type ToolState = "Active" | "Suspended" | "Stopped" | "Detached";
 
@@ -21,9 +20,9 @@ export function readToolState(live: KubeObject): ToolState {
   const { annotations = {}, labels = {} } = live.metadata;
   const hasRecord = SWITCH_RECORD in annotations;
   if (live.kind === "ApplicationSet") return hasRecord ? "Stopped" : "Active";
-  // `convoy switch` stops an Application by making its destination invalid with STOPPED_DESTINATION. That value means
-  // `Stopped` even without the command's annotation, because a sync of the parent Application can write the value again
-  // after the annotation is removed.
+  // `convoy switch` stops an Application by setting its destination to the invalid STOPPED_DESTINATION. Treat that
+  // value as `Stopped` even if the command's annotation is gone. A sync of the parent Application can write the value
+  // again after the annotation is removed.
   if (Object.values(getObject(live, "spec", "destination")).includes(STOPPED_DESTINATION)) return "Stopped";
   const isOff = live.kind === "Application"
     ? /^(1|t|true)$/i.test(annotations[SKIP_RECONCILE] ?? "") || (hasRecord && !canSync(live))

@@ -1,6 +1,6 @@
 /**
- * Finds the files that an application can read if its source path is the repository's top folder and its build has
- * failed. Without this list, the whole folder would count as its input, so every commit would seem to change it.
+ * Finds the input files of an application whose source path is the repository's top folder, and whose build has failed.
+ * Otherwise, every file in the repository would count as its input, and every commit would seem to change it.
  * @module
  */
 import { unlessRejected } from "../../base/errors/mod.ts";

@@ -80,10 +80,9 @@ async function hasLeftObject(deps: ParentDeps, { kind, object, isMissing }: Chil
 }
 
 /**
- * Returns the Release that applies `object`, if it has dropped the manifest of `object` but has not pruned it yet. That
- * parent is returned only if it gets the same revisions as `reader`, for example from the same Git branch. In that
- * case, `reader` deploys no further commits.
- * @param reader the Release that `object` is, or one of its Releases if `object` is a ReleaseSet
+ * Returns the parent Release that is about to prune `object`, if it gets the same revisions as `reader`, for example
+ * from the same Git branch. The caller then keeps `reader` from deploying further commits.
+ * @param reader `object` itself if it is a Release. If `object` is a ReleaseSet, one of its Releases
  */
 export async function findRemovingParent(
   deps: ParentDeps,

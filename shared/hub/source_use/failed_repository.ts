@@ -1,4 +1,4 @@
-/** Finds the outage of a Git source that keeps a ReleaseSet from reading its newest commit. @module */
+/** Explains that a ReleaseSet cannot read its newest commit because one of its GitRepositories is failing. @module */
 import type { GitRepository, ReleaseSet } from "../../api/mod.ts";
 import { formatRepositoryFailure } from "../../api/state/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";

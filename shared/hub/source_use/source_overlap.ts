@@ -42,9 +42,9 @@ export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): Sour
 }
 
 /**
- * Whether two Releases use the same source object. There is one exception. A ReleaseSet points its Releases to a
- * snapshot, which is a copy of a GitRepository fixed at one commit. If Releases of different sets share a snapshot, the
- * result is false, because each set moves to its next snapshot independently.
+ * Whether two Releases use the same source object. A snapshot, which is a ReleaseSet's copy of a GitRepository fixed at
+ * one commit, counts only if both Releases belong to one set. Different sets move to their next snapshots
+ * independently.
  */
 export function usesSameObject(a: Release, b: Release, sources: SourceDeps): boolean {
   if (sourceKey(a) !== sourceKey(b)) return false;

@@ -39,7 +39,8 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
   const { repositories, releases } = hub;
   if (!hasUnchangedFiles(repositories, release)) return release;
   const { observeOnly } = release.spec;
-  // A Release records the commits of the other Releases that generate its values, unless it has `observeOnly`.
+  // Other Releases can generate ConfigMaps or Secrets with this Release's values. `status.attemptedGenerators` records
+  // their commits, unless this Release has `observeOnly`.
   const generated = listGenerators(releases, release).filter(({ spec }) => spec.source.git && !observeOnly)
     .map((use) => ({ use, revision: release.status!.attemptedGenerators?.[use.metadata.name] }));
   const outdated = [...listGitInputs(release), ...generated].filter((input) => !isNewest(repositories, input));
@@ -72,8 +73,8 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
 }
 
 /**
- * Whether the Release has rolled out or has `observeOnly`, and no commit fetched since has changed the files that it
- * reads. Such a commit may still change the Release's own manifest, which a parent Release applies.
+ * Whether the Release's input files are unchanged in all newly fetched commits. The Release must also have rolled out,
+ * or have `observeOnly`. A new commit may still change the Release's own manifest, which a parent Release applies.
  */
 export function hasUnchangedFiles(repositories: Repositories, release: Release): boolean {
   return (release.spec.observeOnly || isTrue(release, "RolloutSucceeded")) && hasHandledFiles(repositories, release);
@@ -110,15 +111,15 @@ function isObserving(release: Release): boolean {
   const { next, attemptedRevision, toolObject } = status!;
   if (!next?.observed || next.observed.generation !== metadata.generation || spec.hub) return false;
   const { Applied, InSync } = readReleaseState(release).conditions;
-  // Return false while the Release is out of sync and waits for Argo CD or Flux to deploy. The Release is then
-  // reconciled for each commit, and records it in its status. The drift loop compares that recorded commit with the one
-  // that the tool has deployed, and cannot read it from the GitRepository instead.
+  // While the Release is out of sync and waits for Argo CD or Flux to deploy, every commit must be stored in its
+  // status. The drift loop reads the commit only from there, to compare it with the one that the tool has deployed.
+  // Returning false makes the controller reconcile the Release, which stores the commit.
   const awaitsTool = spec.convertedFrom && InSync.current?.status === "False" && !isSyncedByReport(InSync.current) &&
     toolObject?.state !== "Absent";
   return !awaitsTool && next.revision === attemptedRevision && Applied.current?.reason === "ObserveOnly";
 }
 
-/** Whether the commits fetched since the Release's last render have changed none of the files that the render read. */
+/** Whether the input files of the Release's last render are unchanged in all later commits that were fetched. */
 export function hasSameFiles(repositories: Repositories, release: Release): boolean {
   return getRenderedSource(release)?.reads !== undefined &&
     listGitInputs(release).every((input) =>

@@ -1,6 +1,5 @@
 /**
- * Remembers which object an API server has refused to store, so that a later message can name it. The error itself is
- * left unchanged.
+ * Remembers which object an API server has refused to store, so that a later message can name that object.
  * @module
  */
 import { StatusError } from "./status.ts";

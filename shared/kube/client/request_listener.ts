@@ -3,7 +3,10 @@ import { AsyncLocalStorage } from "node:async_hooks";
 
 const listeners = new AsyncLocalStorage<() => void>();
 
-/** Runs `task`, and calls `listener` before each request that it, or anything that it starts, sends with any client. */
+/**
+ * Runs `task`, and calls `listener` before each of its API requests. This covers every client, and also any
+ * asynchronous work that `task` starts.
+ */
 export function listenForRequests<T>(listener: () => void, task: () => T): T {
   return listeners.run(listener, task);
 }

@@ -68,9 +68,7 @@ export interface ControllerOptions<T extends KubeObject> {
   backoff?: BackoffOptions;
   /** An annotation whose changes also trigger a reconcile. Only the Release controller sets this. */
   syncAnnotation?: string;
-  /**
-   * Returns true if the controller should not enqueue this update, because the caller will enqueue the object later.
-   */
+  /** Returns true to skip enqueueing this update. The caller must then enqueue the object later. */
   deferUpdate?: (old: T, object: T) => boolean;
   /** Registers additional event sources and returns a function that removes them. */
   sources?: (enqueue: Enqueue) => () => void;

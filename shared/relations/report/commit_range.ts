@@ -12,7 +12,7 @@ const MAX_LISTED = 20;
 
 /**
  * The two revisions between which commits are listed. For a Release, each is a revision of its source. For a
- * ReleaseSet, each is the ID of one of the set's revisions, or `STEP/REVISION` from `formatRangeEnd`.
+ * ReleaseSet, each is the ID of one of the set's revisions, optionally after a step's index: `STEP/REVISION`.
  */
 export interface RevisionRange {
   from: string;
@@ -32,8 +32,8 @@ export async function listCommits(
   const findAge = (text: string): number => {
     if (!isSet(application)) return branch.findAge(text) ?? Infinity;
     const [, step, revision = text] = /^(\d+)\/(.+)$/.exec(text) ?? [];
-    // Find the commit with which the step got this revision. Consider only history entries with the trigger `Promotion`
-    // or `Pin`, because the step's latest entry may be the very rollback whose commits are being listed.
+    // Find the commit that brought this revision to the step. Skip rollbacks in the history, because the caller may be
+    // listing the commits that a rollback undid. That needs the commit from the original promotion or pin.
     const { sources } =
       application.status?.history?.findLast((one) =>
         one.step === Number(step) && one.revision === revision && ["Promotion", "Pin"].includes(one.trigger)

@@ -175,8 +175,8 @@ export async function listApplications(scopes: ReadonlyMap<CommitScope, Applicat
 }
 
 /**
- * Lists the Releases and ReleaseSets whose manifests the commit removes from `parent`, the Release that applies them.
- * It leaves out those that have moved to another parent or were added again.
+ * Lists the Releases and ReleaseSets that the commit removes from the manifests of the Release `parent`. It leaves out
+ * those that have moved to another parent or were added again.
  * @param stale the IDs of the objects that the parent has yet to prune
  */
 function listRemoved(scope: CommitScope, parent: Release, stale: ReadonlySet<string> | undefined): CommitApplication[] {
@@ -249,7 +249,7 @@ function describeApplication(
   const results = new Map(rows.filter(({ relation }) => relation !== "Supplier").map((one) => [one.application, one]));
   const getResult = (one: Application): CommitRow | undefined => isSet(one) ? row : results.get(formatApplication(one));
   // Report `Waiting` instead of `Unchanged` if the commit changes a ConfigMap or Secret that the Release reads, and
-  // that change is not applied yet. The Release has had no reason to roll out so far, but will have one.
+  // that change is not applied yet. The Release will roll out once the change is applied.
   const lacksValues = !isSet(application) && row.relation === "Supplier" && EFFECTS[row.state].status === "Pending";
   const clusters = listPlacements(scope, application, getResult).map((place): CommitClusters =>
     lacksValues && place.state === "Unchanged" ? { ...place, state: "Waiting" } : place
@@ -359,9 +359,10 @@ function explainWaitingRollback(
 }
 
 /**
- * Returns an explanation taken from one of the ReleaseSet's Releases, in the three cases that the set's status does not
- * explain: the Release alone was rolled back, its rollback has failed, or it has failed after the set's rollout
- * succeeded.
+ * Returns an explanation from one of the ReleaseSet's Releases. The set's status does not explain these three cases:
+ * - A user has rolled back this single Release.
+ * - The Release's rollback has failed.
+ * - The Release has failed after the set's rollout succeeded.
  */
 function explainMember(scope: CommitScope, set: ReleaseSet, clusters: readonly CommitClusters[]): Cause | undefined {
   const hasSucceeded = findCondition(set.status?.conditions, "RolloutSucceeded")?.status === "True";

@@ -11,7 +11,10 @@ import { isGranted, toCommitInfo } from "./commit_range.ts";
 const MAX_FOUND = 10;
 
 export interface CommitSearch extends Omit<RevisionQuery, "revision"> {
-  /** The words to search for. Each must be a prefix of the commit's hash, or occur in its author or subject. */
+  /**
+   * The words to search for. Each must occur in the commit's author or subject, or be a prefix of its hash with at
+   * least 4 characters.
+   */
   text: string;
   mayRead(repository: GitRepository): Promise<unknown>;
 }

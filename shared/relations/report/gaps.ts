@@ -1,8 +1,10 @@
 /**
- * Lists the *gaps* of a commit, which are the Releases and ReleaseSets that have not deployed it on some cluster. They
- * come from the report of `convoy status --revision`. `convoy wait --revision` needs them, because the rollout of a
- * ReleaseSet or a parent Release can count as done while one cluster still waits for a soak period or an approval, or
- * is unreachable. The command keeps waiting for that cluster.
+ * Lists the *gaps* of a commit: the Releases and ReleaseSets that have not deployed it on some cluster.
+ *
+ * `convoy wait --revision` keeps waiting for the gaps. It cannot rely on the rollout of a ReleaseSet or a parent
+ * Release alone. That rollout can count as done while one cluster is unreachable, or still waits for a soak period or
+ * an approval.
+ *
  * @module
  */
 import { type Release, type ReleaseSet, SET_NEXT } from "../../api/mod.ts";
@@ -37,7 +39,7 @@ import { listApplications } from "./commit_report.ts";
 import { listPlacements } from "./placement.ts";
 import { type CommitGap, explainHold, findUnreportedGap } from "./recorded_gaps.ts";
 
-/** The most gaps to return for each state, so that the size of a response does not grow with the fleet. */
+/** The maximum number of gaps to return for each state, so that a response does not grow with the fleet. */
 const MAX_GAPS = 10;
 const MAX_NAMES = 5;
 
@@ -49,9 +51,9 @@ const SETTLED = ["Deployed", "Unchanged", "Observed", "Reverted", "Removed"];
 const OPEN = ["Waiting", "RollingOut"];
 
 /**
- * Returns the applications that have yet to deploy the revision on some cluster. `root` is either a ReleaseSet, or a
- * Release that applies other Releases and sets, in which case its descendants that Convoy deploys are checked too. For
- * a ReleaseSet, it returns undefined unless the revision is among the commits that the GitRepository still lists.
+ * Returns the applications that have yet to deploy the revision on some cluster. `root` is one of these:
+ * - A Release that applies other Releases and sets. Its descendants are checked too, if Convoy deploys them.
+ * - A ReleaseSet. The result is undefined if the GitRepository's list of commits lacks the revision.
  * @throws StatusError if the client may not read one of these applications
  */
 export async function readCommitGaps(
@@ -173,8 +175,8 @@ function findHold(
 }
 
 /**
- * Whether the commit is expected to change this Release of the set. It is only an estimate until the commit has
- * completed the set's step for this Release, and may turn out to leave the Release unchanged.
+ * Whether the commit is expected to change this Release of the set. Until the commit has completed the Release's step,
+ * the answer is an estimate: the commit may turn out to leave the Release unchanged.
  */
 function isDue(scope: CommitScope, set: ReleaseSet, member: Release): boolean {
   const { name, annotations } = member.metadata;

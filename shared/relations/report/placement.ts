@@ -44,9 +44,11 @@ const MAX_NAMES = 10;
 type Place = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince">;
 
 /**
- * Returns the state of the commit on each of the application's clusters, such as `Deployed` or `Waiting`.
- * @param getResult returns the commit's overall result for a ReleaseSet, or for a Release that gets commits directly
- * instead of through the steps of a set
+ * Returns the state of the commit on each of the application's clusters, such as `Deployed` or `Waiting`. Clusters with
+ * the same step and outcome share one entry.
+ *
+ * @param getResult returns the commit's overall result for a ReleaseSet or a Release. It returns undefined for a
+ * Release that gets its commits through the steps of a set
  */
 export function listPlacements(
   scope: CommitScope,
@@ -112,8 +114,8 @@ function locate(scope: CommitScope, release: Release, result: CommitResult | und
   const { branch } = scope.changes!;
   const last = history.at(-1);
   const entry = attempt && findAttemptEntry(history, attempt);
-  // Handle a commit that only changes a ConfigMap or Secret from which the set reads values. The set does not read the
-  // branch itself, so its status never names the commit. Use the outcome of the set's newest revision instead.
+  // A commit can change only a ConfigMap or Secret that holds the set's values. If the set reads nothing from the
+  // branch, its status never names that commit. In that case, report how the set's newest revision rolled out.
   const isSupplied = ofSet?.state === "Succeeded" && passed?.result === "Pending" && !passed.attempt &&
     scope.listSources(set!).length === 0;
   if (isSupplied && listSteps(set!)[step! - 1]?.revision === set!.status?.revision) {

@@ -1,7 +1,10 @@
 /**
- * Finds the clusters that lack a revision, using only the status of a Release or ReleaseSet. It is the fallback for
- * gaps.ts, which needs the report of a commit. No such report exists for a chart version or an OCI digest, or for a
- * user who may not read all the objects that it is built from.
+ * Finds the clusters that lack a revision, using only the status of a Release or ReleaseSet.
+ *
+ * gaps.ts normally finds them in the commit report that `convoy status --revision` prints. This module is the fallback
+ * for two cases without a report: the revision is a chart version or an OCI digest, or the user may not read every
+ * object in the report.
+ *
  * @module
  */
 import {
@@ -32,7 +35,7 @@ import { StoredHub } from "../stored_view.ts";
 import { type Application, formatApplication, isSet, type RelationView } from "../view.ts";
 
 export interface CommitGap {
-  /** As in `Release default/web`. */
+  /** The kind, namespace and name, such as `Release default/web`. */
   application: string;
   /**
    * `Held` means that the cluster will not get the revision until a user unpauses or unpins the application. The state
@@ -43,16 +46,16 @@ export interface CommitGap {
   summary: string;
   cause: string;
   /**
-   * The first step of the ReleaseSet at which the commit needs an approval. `earlierStepFlags` selects the step before
-   * it, such as `--step staging`, for suggesting a `convoy wait` that needs no approval. It is unset for the first
-   * step.
+   * Set if the commit needs an approval. `step` is the first step of the ReleaseSet that needs one. `earlierStepFlags`
+   * selects the step before it, such as `--step staging`, and is unset if there is none. The CLI uses these flags to
+   * suggest a `convoy wait` that ends without the approval.
    */
   approval?: { step: string; earlierStepFlags: string | undefined } | undefined;
 }
 
 /**
- * Returns the first step or cluster that has yet to get a revision of the ReleaseSet, as a list with at most one entry.
- * If the set's status does not list `revision`, the set's newest revision is checked instead.
+ * Finds the first step or cluster of the ReleaseSet that lacks `revision`. Returns a list with that one entry, or an
+ * empty list. If the set's status does not list `revision`, it checks the set's newest revision instead.
  */
 export async function readRecordedGaps(
   client: KubeClient,
@@ -68,9 +71,10 @@ export async function readRecordedGaps(
 }
 
 /**
- * Returns where a Release or ReleaseSet has yet to deploy a revision for which no commit report exists, such as a chart
- * version. It returns undefined unless the application's status names the revision, or the application is a ReleaseSet
- * that shares a GitRepository with `root` and has not read the revision yet.
+ * Finds a step or cluster on which a Release or ReleaseSet has yet to deploy the revision. Use it for a revision
+ * without a commit report, such as a chart version. It can find one only in these cases:
+ * - The application's status names the revision.
+ * - The application is a ReleaseSet that shares a GitRepository with `root`, and has not read the revision yet.
  * @param root the Release that applies the application, directly or through other Releases
  */
 export function findUnreportedGap(
@@ -105,8 +109,8 @@ export function findUnreportedGap(
 const HOLD_WORDS: Record<string, string> = { Paused: "paused", Pinned: "pinned", Stopped: "scaled to zero" };
 
 /**
- * Returns a message that names what keeps a Release from every new revision, such as a pause or a pin, and the command
- * that lifts it.
+ * Returns a message if a hold, such as a pause or a pin, blocks all new revisions of the Release. The message names the
+ * hold and the command that lifts it.
  */
 export function explainHold(release: Release): string | undefined {
   const { metadata: { name, namespace }, spec: { cluster } } = release;
@@ -124,7 +128,8 @@ export function explainHold(release: Release): string | undefined {
 }
 
 /**
- * Returns the first step, cluster or Releases of the set that lack the revision, or undefined if none does.
+ * Finds the first part of the set that lacks the revision: a step, a cluster or some Releases. Returns undefined if the
+ * revision is deployed everywhere.
  * @param members the set's Releases, or an empty list if the user may not list them
  */
 function findRecordedGap(

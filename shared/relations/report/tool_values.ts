@@ -37,8 +37,8 @@ interface Change extends ChangedValues {
 }
 
 /**
- * The commit's result in a Release that reads the changed ConfigMap or Secret. `message` is unset if that Release
- * itself holds up the rollout. The caller then takes the message from the Release's status.
+ * The commit's result for a Release that reads the changed ConfigMap or Secret. If the cause of a delay is in that
+ * Release itself, `message` is unset, and the caller takes it from the Release's status.
  */
 type Result = Pick<CommitClusters, "state" | "since" | "laterCommit" | "laterSince"> & { message?: string };
 
@@ -100,8 +100,8 @@ async function listChanges(scope: CommitScope, supplier: Release): Promise<Chang
         age: findNewestAge(branch, first),
       }))
     );
-    // An object without a monitored entry was removed from Git. That removal is applied once the object is gone from
-    // the ReleaseInventory too, which lists it until it is deleted from the cluster.
+    // The drift loop has no `entry` for an object that was removed from Git. The ReleaseInventory lists such an object
+    // until it is deleted from the cluster. So the removal is applied once the ReleaseInventory no longer lists it.
     const isApplied = entry
       ? entry.drift?.checkedRenderRef === entry.renderRef && !hasDrifted(entry)
       : !inventory?.inventory?.some(isSame);

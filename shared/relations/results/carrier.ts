@@ -69,8 +69,8 @@ export function findCarrier(scope: CommitScope, application: Application, step =
 }
 
 /**
- * Returns the age of the scope's commit if it changes the application, and otherwise that of the nearest earlier commit
- * that does. An age is a position in the branch, where 0 is the newest commit.
+ * Finds the newest commit that changes the application, searching back from the scope's commit, inclusive. Returns its
+ * age, which is its position in the branch. The branch's newest commit has age 0.
  */
 export function findChangeAge(scope: CommitScope, application: Application): number {
   return scope.changes!.branch.findAge(scope.locate(application).changedBy?.revision) ?? scope.age!;

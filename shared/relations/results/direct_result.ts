@@ -39,8 +39,8 @@ export function readDirectResult(
     ? changes!.findReadAge(followed) > age!
     : scope.listInputs(followed).some(({ applied }) => !scope.isIn(applied));
   const broken = parent && lacksCommit && awaitsParent(followed, parent) && findParentFault(scope, parent, () => false);
-  // If the child waits for a parent Release that cannot render the commit, report the parent's error. The child's own
-  // condition may have been written before that error.
+  // The parent Release cannot render the commit, and the child waits for that parent. Report the parent's error,
+  // because the child's own condition can be older than the error and so may not mention it.
   if (broken) return { ...broken, state: "Degraded" };
   if (isSet(application)) {
     return isReplaced && application.spec.strategy.commits !== "Follow" ? readSet(scope, application, step) : undefined;
@@ -56,8 +56,9 @@ export function readDirectResult(
 }
 
 /**
- * Whether `parent`, a Release that applies other Releases and sets, has yet to record which of several new commits
- * changed which of them. Until it has, the status of such a child may describe an earlier commit.
+ * Whether `parent` is still working out what each of several new commits changed. `parent` applies other Releases and
+ * sets, and records for each commit which of these children it changes. Until that record exists, a child's status may
+ * describe an earlier commit.
  */
 function isSeparating({ changes, age }: CommitScope, parent: Release): boolean {
   const { reason } = readReleaseState(parent).conditions.Applied.current ?? {};

@@ -35,8 +35,8 @@ export function readObservedResult(scope: CommitScope, stored: Release): CommitR
     return result;
   }
   const message = `${formatApplication(release)}: ${describeDeployer(release)}`;
-  // Wait only if `convoy switch` is running, or was interrupted and must be continued or undone. Otherwise the object
-  // was stopped on purpose by `convoy switch --finish`, and the wait would never end.
+  // Wait only if `convoy switch` is running, or was interrupted and must be continued or undone. Otherwise `convoy
+  // switch --finish` has stopped the Argo CD or Flux object on purpose, and the wait would never end.
   if (!deployer.isSwitching && !deployer.needsAttention) return { state: "Unrelated", message };
   const tool = getToolName(release);
   const description = `Neither ${tool} nor Convoy deploys an application until its switch is completed or undone`;
@@ -48,9 +48,10 @@ function wasDeployed(scope: CommitScope, release: Release): boolean {
   const { toolObject, next, history } = release.status!;
   const last = history?.at(-1);
   if (scope.isIn(toolObject!.revision) || (last?.result === "Succeeded" && scope.isIn(last.revision))) return true;
-  // Also accept live objects that match the rendered manifests as proof, but only if those manifests were rendered
-  // before Argo CD or Flux was stopped, or were deployed by Convoy itself. A match with newer manifests proves nothing:
-  // if the commit only removes an object, the remaining objects match although nothing has deleted it.
+  // Also treat the commit as deployed if the live objects match manifests that include it. Convoy must have rendered
+  // those manifests before Argo CD or Flux was stopped, or have deployed them itself. A match with manifests that no
+  // tool has deployed proves nothing. For example, if the commit only removes an object, all remaining objects match
+  // although nothing has deleted that object.
   const isOld = next !== undefined && scope.isIn(next.revision) &&
     (!next.changedBy || next.time < toolObject!.since ||
       (last?.result === "Succeeded" && last.renderRef === next.renderRef));

@@ -28,8 +28,8 @@ export interface Presence {
   hasCommit: boolean | undefined;
   /**
    * The state of the commit on the cluster, or undefined if it is fully deployed. `RollingOut`, `Failed`, `RollingBack`
-   * and `RollbackFailed` mean that no rollout has succeeded since the commit was added or rolled back, so the cluster
-   * can have a mix of old and new objects.
+   * and `RollbackFailed` mean that a rollout began to add or remove the commit, and no rollout has succeeded since. The
+   * cluster can then have a mix of old and new objects.
    */
   state: Exclude<Placement, "Deployed" | "Waiting" | "Reverted" | "Unchanged" | "Stopped" | "Observed"> | undefined;
   /** When `hasCommit` got its current value: the start of the rollout that brought the commit or rolled it back. */
@@ -39,8 +39,9 @@ export interface Presence {
 type Contains = (entry: HistoryEntry) => boolean | undefined;
 
 /**
- * Returns whether the Release's cluster runs the scope's commit, which must be listed in the scope's branch. For a
- * commit that does not change the Release, it returns the answer for the nearest earlier commit that does.
+ * Returns whether the Release's cluster runs the commit in `scope`. `scope.age` must be set, which means that Convoy
+ * has found the commit on the branch. If the commit leaves the Release unchanged, the answer is for the last earlier
+ * commit that changed the Release.
  */
 export function findPresence(scope: CommitScope, release: Release): Presence {
   const rows = listRollouts(scope, release);
@@ -49,9 +50,10 @@ export function findPresence(scope: CommitScope, release: Release): Presence {
     const render = abbreviateRender(entry.renderRef);
     if (renders.has(render)) return true;
     if (rows.length === 0 || findRenderAttempt(release, entry.renderRef)) return false;
-    // It is unknown which commit this history entry deployed, because Convoy 0.5.0 did not link commits to rendered
-    // manifests. Assume that it has the commit if its revision includes it, or if it is not a rollback and started no
-    // earlier than the commit's first rollout.
+    // Convoy 0.5.0 did not link commits to rendered manifests, so this history entry's commit is unknown. Assume that
+    // the entry has the commit in either of two cases:
+    // - The entry's revision includes the commit.
+    // - The entry is not a rollback, and started with or after the commit's first rollout.
     const isLater = !isRollback(entry) && Date.parse(entry.startedAt) >= readStartTime(rows[0]!);
     if (isLater || scope.isIn(entry.revision)) return true;
     return renders.has(undefined) ? undefined : false;
@@ -76,7 +78,7 @@ export function readPresence(release: Release, contains: Contains): Presence {
   return { hasCommit, state: hasFailed ? "RollbackFailed" : "RollingBack", since };
 }
 
-/** Whether the stored manifests that `renderRef` names are known not to include the commit. */
+/** Whether the stored manifests `renderRef` certainly lack the commit. Returns false if that is unknown. */
 export function lacksCommit(scope: CommitScope, release: Release, renderRef: string): boolean {
   const renders = listRollouts(scope, release).map((row) => findAttemptRender(release, row));
   return !renders.includes(undefined) && !renders.includes(abbreviateRender(renderRef));

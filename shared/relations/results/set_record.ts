@@ -82,8 +82,8 @@ function readPassage(scope: CommitScope, set: ReleaseSet, goal: number | undefin
 }
 
 /**
- * Returns the commit's result on a cluster that had deployed it and has since been rolled back, if there is one. Only
- * the clusters of the steps in `carriers`, which the commit has completed, are checked.
+ * Looks for a cluster that deployed the commit and was then rolled back, and returns the commit's result there.
+ * `carriers` lists the steps that the commit has completed. Only their clusters are checked.
  */
 function findRemoval(scope: CommitScope, set: ReleaseSet, carriers: readonly Carrier[]): CommitResult | undefined {
   const removals = scope.view.listMembers(set).flatMap((member) => {
@@ -170,13 +170,14 @@ export function findMemberCarrier(scope: CommitScope, member: Release, set: Rele
     one && findNewestAge(scope.changes!.branch, one.first)
   );
   if (first !== undefined && first >= limit!) return own;
-  // Decide whether the set's revision left this Release unchanged. The set's status alone is not enough, so also check
-  // whether the commit changes the Release's files. The status has one record for all Releases on a cluster, and the
-  // set may not have read this Release's files when the revision completed its step.
+  // Decide whether the set's revision left this Release unchanged. The set's status is not enough, because it has one
+  // record for all Releases on a cluster, and a revision can complete its step before the set reads this Release's
+  // files. So also check whether the commit changed those files.
   const age = findChangeAge(scope, set);
   const isTouched = touchesFiles(scope, member, age);
-  // Detect a commit that restores the Release's files. If an earlier commit changed them, this one changes them again,
-  // and the set has still created no newer revision, they must be back at their original content.
+  // Detect a commit that restores the Release's files. Suppose that two commits have changed the files since the set's
+  // revision: an earlier one and this one. If the set has created no new revision for them, this commit must have
+  // undone the earlier change.
   const isRestored = isTouched && age < limit! && hasCurrentSteps(set) &&
     scope.changes!.branch.commits.keys().take(limit!).drop(age + 1).some((one) => touchesFiles(scope, member, one));
   const isLeft = (!isTouched && hasPassed(set, member, passed.attempt!)) ||
@@ -190,9 +191,9 @@ export function touchesFiles({ changes }: CommitScope, { spec, status }: Release
 }
 
 /**
- * Whether the set's revision in `attempt` has completed its step on the Release's cluster. The set records only the
- * last `MAX_PASSES` such entries for each cluster. Once that list is full, any older revision is assumed to have done
- * so.
+ * Whether the set's revision in `attempt` has completed its step on the Release's cluster. For each cluster, the set
+ * keeps at most `MAX_PASSES` records of completed revisions. Once that list is full, all older revisions count as
+ * completed.
  */
 function hasPassed(set: ReleaseSet, member: Release, attempt: Attempt): boolean {
   const { passed = [] } = findRecord(set, member.spec.cluster.name) ?? {};
@@ -212,7 +213,8 @@ export function findStepAge(scope: CommitScope, member: Release, set: ReleaseSet
   // the step's revision. Both are checked, because the status lists only the first few outdated Releases. An annotation
   // that names a newer revision does not make the Release outdated.
   const isOutdated = outdated?.releases.includes(member.metadata.name) || awaited === revision;
-  // A step completes without updating a Release whose cluster or item the set no longer selects.
+  // The set does not update a Release whose cluster or item it no longer selects. Such a Release can therefore lack the
+  // revision of a completed step.
   const hasLeft = set.status?.unmatched?.releases.includes(member.metadata.name);
   if (isOutdated || hasLeft || !isReachedBySet(member) || !hasRolledOut(readReleaseState(member))) return Infinity;
   return findNewestAge(scope.changes!.branch, findRevisionAttempt(set, revision)?.first ?? []);

@@ -18,7 +18,7 @@ export function describeSettling({ metadata }: Application): string {
  * Turns a successful result into `Settling` until the Release's new Pods have stayed up for `POD_SETTLE_MS`. Only the
  * Pods of the commit's own rollout count, so that frequent commits cannot prolong the wait. The result of a ReleaseSet
  * is returned unchanged, because each of its steps already waits for the Pods.
- * @param scope undefined if the result is that of the last rollout
+ * @param scope pass undefined if `result` describes the Release's last rollout
  */
 export function awaitPods(
   scope: CommitScope | undefined,

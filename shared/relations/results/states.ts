@@ -61,7 +61,7 @@ export interface CommitResult {
 export interface CommitRow extends CommitResult {
   /** As in `Release default/web`. For a supplier, it is the reader that lacks the values. */
   application: string;
-  /** For a Release that was converted from an Argo CD or Flux object, the name of that object and of its Cluster. */
+  /** A name such as `shop.web on prod`. It is set only for a Release that was converted from Argo CD or Flux. */
   title?: string | undefined;
   /** A `Manager` is a parent that is not among the roots, and may add or change some. */
   relation: "Root" | "Descendant" | "Manager" | "Supplier";

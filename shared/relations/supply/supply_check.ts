@@ -40,10 +40,10 @@ export interface SupplyLag {
   /** The name of the Release that lacks the values. */
   reader: string;
   /**
-   * Why `reader` lacks the values that the commit changes in a ConfigMap or Secret. Two states do not block
+   * Why `reader` lacks the new values that the commit puts into a ConfigMap or Secret. Two states do not block
    * `convoy wait`:
-   * - `Behind`: the Release that applies that object has a problem that the commit did not cause.
-   * - `Unrendered`: the commit changes a Release or set that may add the object, but that has not rendered it yet.
+   * - `Behind`: the Release that applies the object has a problem. The commit did not cause that problem.
+   * - `Unrendered`: the commit changes a Release or set that may add the object. No render includes the object yet.
    */
   state: "Waiting" | "Verifying" | "Held" | "Failed" | "Superseded" | "Behind" | "Unrendered";
   message: string;
@@ -233,7 +233,10 @@ export class SupplyCheck {
     } else if (readsBranch) yield { ...lag, state: "Behind" };
   }
 
-  /** Whether a chain of dependencies ends in a Release that has failed, and that the commit does not change. */
+  /**
+   * Whether `supplier` waits for a failed dependency, directly or through other dependencies. The result is false if
+   * the commit changes that failed Release.
+   */
   #awaitsFailure(supplier: Release): boolean {
     const chain = new Set([supplier]);
     for (const release of chain) {

@@ -42,12 +42,13 @@ export function readSignals(release: Release, heartbeats: Staleness): Record<Pro
     if (current && statuses.includes(current.status)) return current;
     return hasNothingToCheck(state, type) ? Applied.current : undefined;
   };
-  // Setting `observeOnly` normally clears the `Failed` signal. If the last rollout failed, clear it only once the
-  // Release is healthy, because merely observing repairs nothing.
+  // A Release that is set to `observeOnly` normally no longer counts as `Failed`. But if its last rollout failed, it
+  // counts as `Failed` until it is healthy, because observing repairs nothing.
   const isLeftBroken = isFailedResult(release.status?.history?.at(-1)?.result) && !ifCurrent("Healthy", "True");
   const observation = Applied.current?.reason === "ObserveOnly" && !isLeftBroken ? Applied.current : undefined;
   const deployer = readDeployer(release);
-  // Do not clear the `Failed` signal while `convoy switch` is running, because neither tool deploys the application.
+  // Do not clear `Failed` in the middle of `convoy switch`, while neither Convoy nor Argo CD or Flux deploys the
+  // application.
   const isSwitching = deployer.type === "Neither" && deployer.isSwitching;
   return {
     Failed: {

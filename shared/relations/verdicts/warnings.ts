@@ -11,9 +11,9 @@ export function describeUnpruned({ status }: Release): string[] {
 }
 
 /**
- * Returns a warning if the Release is unhealthy. It is used when a later revision has replaced the one that the user
- * waits for, because the later rollout reports no health problem while it is running or paused. A Release that applies
- * other Releases gets no warning, because its health only repeats theirs.
+ * Returns a warning if the Release is unhealthy. Use it when the user waits for one revision, and a later revision has
+ * replaced it. The user would otherwise miss the problem while the later rollout is running or paused. A Release that
+ * applies other Releases gets no warning, because its health only repeats theirs.
  */
 export function describeLaterHealth(release: Release): string[] {
   const problem = !release.spec.hub && describeCurrentProblem(release, "Healthy");

@@ -15,8 +15,8 @@ interface WithMembers {
 
 export interface SetMember {
   /**
-   * The entry for this Release that is added to the ReleaseInventory of the Release that applied the set. That parent
-   * can then prune it like one of its own objects.
+   * An inventory entry for this Release. The set's parent Release adds the entry to its own ReleaseInventory, and can
+   * then prune this Release like one of its own objects.
    */
   entry: ManagedEntry;
   release: Release;
@@ -45,12 +45,12 @@ export type ObjectChange =
     /** Whether a user can release the object. */
     isDoubt?: boolean;
     /**
-     * Whether the wait will end without any action from a user. It matters only if the wait does not block the rollout.
+     * Whether the wait will end without action from a user, for example once a ReleaseSet renders its next revision.
      */
     endsByItself?: true;
     /**
-     * Set if the object is a removed Release that must pass some of its objects to other Releases now, while its
-     * uninstall still waits because of the remaining ones.
+     * The removed Release itself, if other Releases could already take over some of its objects. Its uninstall waits
+     * because of its remaining objects, but that wait must not delay the takeover.
      */
     givingChild?: Release;
     /**

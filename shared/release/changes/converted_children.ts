@@ -1,8 +1,7 @@
 /**
- * Decides whether Convoy uninstalls an application that was removed from the Argo CD or Flux repository that it
- * follows. The decision uses only the application's stored Release, and not the new commit. So the commit that removes
- * the application cannot also change its settings to delete more. To predict what Argo CD or Flux would delete, see
- * `simulateDeletions`.
+ * Decides whether Convoy uninstalls an application that a commit has removed from a followed Argo CD or Flux
+ * repository. The decision uses only the application's stored Release. The removing commit therefore cannot change the
+ * application's settings to delete more. To predict what Argo CD or Flux would delete, see `simulateDeletions`.
  * @module
  */
 import { type ConvertedFrom, formatOrigin, isOrphaned, type Release, RELEASES } from "../../api/mod.ts";

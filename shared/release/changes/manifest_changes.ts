@@ -12,8 +12,8 @@ import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/mod.ts";
 
 /**
- * Returns the name of the last Render that the Release applied completely. If the Release has only observed since,
- * returns the Render that stands for what Argo CD or Flux last deployed (see {@link selectTakeoverBase}).
+ * Returns the name of the last Render that the Release applied completely. If the Release has had `observeOnly` since
+ * then, returns the Render that was current when Argo CD or Flux stopped deploying (see {@link selectTakeoverBase}).
  */
 export function findBaseRender({ observedSince, takeoverBase, renderRef, history }: ReleaseStatus): string | undefined {
   if (observedSince) return takeoverBase?.renderRef;
@@ -36,10 +36,12 @@ export function selectTakeoverBase({ spec }: Release, status: ReleaseStatus): Re
 }
 
 /**
- * Returns a function that finds an object's earlier and new manifest. They are needed because ignored fields with
- * `applyChanges` are written only if their value differs between the two.
- * The earlier manifest normally comes from the Render of {@link findBaseRender}. If an unfinished rollout has since
- * written the object's ignored fields, it has recorded its own Render on the live object, and that one is used instead.
+ * Returns a function that finds an object's earlier manifest and its new one. The apply writes an ignored field with
+ * `applyChanges` only if the two manifests have different values for it.
+ *
+ * The earlier manifest normally comes from the Render of {@link findBaseRender}. However, an unfinished rollout may
+ * have written the ignored fields since. Such a rollout records its Render on the live object, and the earlier manifest
+ * then comes from that Render.
  */
 export function createChangeFinder(
   { release, status, client }: Uses<"release" | "status" | "client">,

@@ -1,6 +1,6 @@
 /**
- * Looks up the manifests that an object had in earlier rollouts. If the cluster refuses to change a field, they show
- * whether the apply only tries to change that field back to an earlier value.
+ * Looks up an object's manifests from earlier rollouts. They are needed when the cluster refuses to change a field:
+ * they show whether the apply is restoring an earlier value of that field.
  * @module
  */
 import { isFailedResult } from "../../api/history/mod.ts";
@@ -12,11 +12,14 @@ import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/mod.ts";
 
 /**
- * Returns access to the object's earlier manifests, and whether this apply is a rollback. With that, the apply may keep
- * the live value of a field that the cluster refuses to change back. Returns undefined once the rollout of `renderRef`
- * has succeeded: a field that differs after that was changed outside Convoy, and must be reported as drift.
- * @param mayRollBack whether to treat stored manifests that are not being rolled out yet as a rollback, as in the dry
- * run of a rollback
+ * Returns a `Past`, which loads the object's earlier manifests and says whether this apply is a rollback. If the
+ * cluster refuses to change a field back, the apply uses the `Past` to decide whether to keep the live value.
+ *
+ * Returns undefined once the rollout of `renderRef` has succeeded. A field that differs after that was changed outside
+ * Convoy, and must be reported as drift.
+ *
+ * @param mayRollBack set for a dry run, which cannot know yet whether its rollout will be a rollback. The dry run
+ * counts as one if `renderRef` is already stored, and belongs to neither the current nor the next rollout
  */
 export function findPast(
   { release, status, client }: Uses<"release" | "status" | "client">,

@@ -11,9 +11,10 @@ import type { Uses } from "../context.ts";
 import type { ChangeSet } from "./change_set.ts";
 
 /**
- * Decides about the Releases that the parent no longer renders. Returns `Wait` for each one whose uninstall is blocked
- * by a pause, and `Delete` for each one whose deletion was postponed and is not blocked by a pause now. Any other
- * decision about the same Release overrides that `Delete`.
+ * Checks each Release that the parent no longer renders, and returns:
+ * - `Wait` if a pause blocks the Release's uninstall.
+ * - `Delete` if its deletion was postponed earlier, and no pause blocks it now. Any other decision about the same
+ *   Release overrides this `Delete`.
  */
 export async function decidePausedChildren(
   { release, peers }: Uses<"release" | "peers">,

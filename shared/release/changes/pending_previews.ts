@@ -1,6 +1,7 @@
 /**
- * Before a Release deletes an object, it may wait to learn whether a ReleaseSet's newest revision takes the object
- * over. This module determines whether that wait will end by itself, or needs action from a user.
+ * A Release may delay the deletion of an object, because a ReleaseSet's newest revision might take that object over.
+ * The Release waits until it knows the objects of that revision. This module determines whether the wait will end by
+ * itself, or needs action from a user.
  * @module
  */
 import type { Release, ReleaseSet } from "../../api/mod.ts";
@@ -24,15 +25,15 @@ export function isAboutToShow(
   const hasFailed = findCondition(member?.status?.conditions, "Applied")?.status === "False";
   if (hasFailed || (member && (member.spec.suspend || activePin(member)))) return false;
   const isUnread = sets!.sharesSource(set, release) && !sets!.hasReadSource(set, release);
-  // A set requests previews for its later steps only once its rollout has to wait, as for an approval. So while the
-  // rollout is progressing, they are still to come.
+  // A preview is a render of the revision for a Release whose step has not started. A set requests previews only once
+  // its rollout has to wait, as for an approval. So a progressing rollout will still deploy or preview the revision.
   if (isUnread || rollout?.reason === "Progressing") return true;
   if (!member || set.spec.strategy.commits === "Follow") return false;
   const newest = set.status?.revision;
   const awaited = readAwaitedRevision(member);
   if (awaited?.revision === newest) return !awaited?.preview;
-  // The Release's annotation does not name the newest revision yet. It is about to if the revision is pending in the
-  // Release's step, because the set writes its own status before it annotates the Release.
+  // The Release's annotation does not name the newest revision yet. Return true if that revision is pending in the
+  // Release's step. The set writes its own status first, and will annotate the Release next.
   return member.spec.desiredState === "Running" &&
     listSteps(set).some(({ step, pending }) => pending?.revision === newest && step === (awaited?.step ?? step));
 }

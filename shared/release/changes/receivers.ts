@@ -50,7 +50,10 @@ export interface Receiver extends Neighbor {
   release?: Release;
   /** What a user has to look at: its set, the parent that has yet to apply it, or else the Release. */
   application: Application;
-  /** If a ReleaseSet would receive the object, and not one Release, this is the set's existing Release, if any. */
+  /**
+   * If the receiver is a ReleaseSet, the set's Release that may take the objects over. Unset if the set has yet to
+   * create that Release.
+   */
   member?: Release | undefined;
   /** Why it has not rolled the commit out. */
   reason: PeerDelayReason;

@@ -172,8 +172,8 @@ async function findClaimUses(
   { group, kind, namespace, name, renderRef }: ManagedEntry,
   manifest: Unstructured | undefined,
 ): Promise<Pick<DeleteOptions, "uses" | "sharesDeleteData">> {
-  // `renderRef` can be unset, because an object that was found on the cluster by its owner label is added to the
-  // inventory without the rendered manifests that it came from.
+  // An entry has no `renderRef` if Convoy found the object on the cluster by its owner label. No rendered manifests are
+  // known for such a Secret, so its uses cannot be looked up.
   const render = group === "" && kind === "Secret" && renderRef &&
     await tryGetRender(client, release.metadata, renderRef);
   if (!render) return {};

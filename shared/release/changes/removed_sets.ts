@@ -1,8 +1,10 @@
 /**
- * Decides what happens when a parent Release no longer renders a ReleaseSet. After a user confirms, the parent adds the
- * set's Releases to its own inventory as objects to prune, and deletes the set. It then prunes each Release as if it
- * had applied it, so the uninstall waits for any Release that takes over its objects. If the set is added again
- * meanwhile, it gets the remaining Releases back.
+ * Decides what happens when a parent Release no longer renders a ReleaseSet.
+ *
+ * After a user confirms, the parent adds the set's Releases to its own inventory and deletes the set. The parent then
+ * prunes these Releases like its own objects. Each uninstall therefore waits if another Release is about to take over
+ * the deployed objects. If a commit adds the set again meanwhile, the set gets its remaining Releases back.
+ *
  * @module
  */
 import {
@@ -26,8 +28,8 @@ const MAX_LISTED_RELEASES = 20;
 type Context = Uses<"release" | "client" | "objects">;
 
 /**
- * Updates `changes` with the decisions about the ReleaseSets that the parent no longer renders, and about those sets'
- * Releases, which the parent has added to its inventory in order to prune them.
+ * Adds to `changes` the decisions about the ReleaseSets that the parent no longer renders. It also decides about their
+ * Releases, which the parent has added to its own inventory in order to prune them.
  */
 export async function decideRemovedSets(ctx: Context, changes: ChangeSet): Promise<ChangeSet> {
   const { release, client } = ctx;

@@ -25,13 +25,14 @@ export async function findSecretUses(
     listGeneratedSecrets(release, renderRef, render).find((one) => one.namespace === namespace && one.name === name);
   const { claims, serverClaims = [] } = record ?? listClaimUses(name, selectLocal(render?.objects));
   const own = { claims: [...claims, ...serverClaims] };
-  // Whether the Secret holds only a certificate that is regenerated anyway, so that losing it does no harm. That is not
-  // the case if it also has values that the chart reads back with `lookup`, such as passwords.
+  // Whether the Secret holds only a certificate that is regenerated anyway. Losing such a Secret does no harm. This is
+  // false if the chart also reads values back from the Secret with `lookup`, such as passwords.
   const isRenewed = record?.origin === "Renewed" &&
     !render?.clusterValues?.some(({ secret }) => secret.split("/")[1] === name);
-  // Return only the PersistentVolumeClaims, and ignore external databases, in two cases. One is such a certificate. The
-  // other is a Release that deploys a pull request: a shared database would keep the Secret of every pull request from
-  // being deleted.
+  // Return only the PersistentVolumeClaims, and ignore external databases, in two cases:
+  // - The Secret holds only a regenerated certificate.
+  // - The Release deploys a pull request. Otherwise a shared database would block the deletion of every pull request's
+  //   Secret.
   if (getEnvironment(release) !== undefined || isRenewed) return own;
   // Search the earlier Renders too, because an earlier commit may have removed the workload that used the Secret.
   let found = describeClient(name, selectLocal(render?.objects));

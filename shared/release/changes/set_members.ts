@@ -36,8 +36,8 @@ export async function listLabeled({ client }: Uses<"client">, namespace: string,
 }
 
 /**
- * Returns the Releases that the set has created and still selects. It leaves out one that has its own manifest in the
- * parent Release, or that another Release applies, because the set no longer manages it.
+ * Returns the Releases that the set has created and still selects. It leaves out a Release that has a marker against
+ * pruning, that has its own manifest in the parent Release, or that another Release applies.
  */
 export async function listSetMembers(
   ctx: Uses<"release" | "client" | "objects">,

@@ -55,8 +55,8 @@ export interface SuccessorWait {
   /** The application that it waits for. */
   heldBy?: string;
   /**
-   * Whether the wait is not brief, and also delays objects that need not wait: another Release already renders them,
-   * and could take them over now.
+   * Whether a wait that is not `isBrief` would also hold up other Releases. They already render some of the objects,
+   * and could take those over now.
    */
   holdsHandover?: boolean;
 }
@@ -88,8 +88,8 @@ export async function findSuccessorWait(
     ...await listSetReceivers(ctx, parent),
     ...isFromCommit ? await listUnrendered(ctx, entries, removed) : [],
   ];
-  // Do not wait for an object that another Release already has in the manifests that it deploys, unless that Release is
-  // being uninstalled too. That Release takes the object over, even if further Releases may render it later.
+  // Skip an object if another Release already deploys manifests that include it. That Release takes the object over,
+  // even if further Releases may render it later. Releases that are being uninstalled too do not count.
   const owners = peers.list(release).filter((peer) => !removed.has(keyOf(peer.release)));
   const open = entries.filter((entry) => !owners.some(({ has }) => has(entryId(entry))));
   const waits = [...findClaims(receivers, open, "uninstall").values()].flatMap((claim) =>

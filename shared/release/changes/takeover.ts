@@ -15,8 +15,8 @@ import { hasTtl } from "./finished_jobs.ts";
 import { findLive } from "./live.ts";
 
 /**
- * Returns the objects that an apply would create, or change in more than the labels and annotations that track their
- * owner. An object that cannot be compared counts as changed.
+ * Returns the objects that an apply would create or change. Changes to owner-tracking labels and annotations are
+ * ignored. An object that cannot be compared counts as changed.
  * @param manifests all objects that the Release has rendered
  * @throws TargetError, TransportError if the cluster cannot be reached
  */

@@ -36,8 +36,8 @@ export function toToolReader(release: Release, cluster: ConvertSettings["cluster
 }
 
 /**
- * Returns connections that can reach the Cluster of `reader`, even if the clusters are divided among several controller
- * replicas and another replica handles this one.
+ * Returns connections that can reach the Cluster of `reader`. This works even if the clusters are sharded, and another
+ * controller replica handles that Cluster.
  */
 export async function reachToolCluster(
   ctx: ClusterReach & Pick<Context, "shard" | "signal">,
@@ -89,9 +89,9 @@ export async function isStoppedOnCluster(ctx: Context, root: Release, key: strin
 }
 
 /**
- * Whether `convoy switch` has stopped this Argo CD or Flux object, and its annotation names this Release as a
- * replacement. If so, the Release may read the object's state even if the Grant that shares the Cluster with it does
- * not allow that.
+ * Whether `convoy switch` has stopped this Argo CD or Flux object, and has named this Release as its replacement in an
+ * annotation on the object. If so, the Release may read the object's state, even on a Cluster that another namespace
+ * shares with it through a Grant.
  */
 export function isRecordedFor(live: Unstructured | undefined, release: Release): boolean {
   return live !== undefined && listRecordedReleases(live).includes(keyOf(release));

@@ -4,8 +4,8 @@ import { isReadOnly } from "../../api/state/mod.ts";
 import { isKubeMessage, parseKubeMessage } from "../../kube/client/mod.ts";
 
 /**
- * Returns a clearer message if the error says that a read-only Cluster has refused to show a Secret, and undefined
- * otherwise. It matches the error's text, because a chart's `lookup` passes on nothing else.
+ * Returns a clearer message if the error says that a read-only Cluster has refused to show a Secret. Otherwise returns
+ * undefined. It matches the error's text, because only the text is available after a chart's `lookup` fails.
  */
 export function explainUnreadableSecret(cluster: Cluster | undefined, error: string): string | undefined {
   if (!isReadOnly(cluster) || !isKubeMessage(error, "SecretDenied")) return undefined;

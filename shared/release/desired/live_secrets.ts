@@ -45,11 +45,14 @@ export async function withClusterValues<T extends RenderContent>(
 }
 
 /**
- * Returns a function that reads the live values of a Secret. If the cluster has lost a key, the value comes from the
- * last stored manifests that have the key.
- * The result omits a value that the newest manifests took from the Release's own inputs, such as its Helm values, if
- * the live value still equals it. Nothing on the cluster has rotated such a value.
+ * Returns a function that reads the live values of a Secret. If the live Secret lacks a key, the function uses the last
+ * stored value of that key.
+ *
+ * The function omits a value that came from the Release's own inputs, such as its Helm values, if the live value still
+ * equals the one in the newest manifests. Nothing on the cluster has rotated such a value.
+ *
  * @param target the cluster to read. Without it, all values come from stored manifests
+ *
  * @throws RenderError, from the returned function, if a Secret cannot be read
  */
 export function createValueReader(client: KubeClient | undefined, release: Release, target?: Target): ValueReader {

@@ -26,7 +26,10 @@ const TOOL_INPUT =
   /^\/spec\/(sources?|values|valuesFrom|chart|chartRef|postRenderers|path|patches|images|components|postBuild)\b/;
 
 interface DiffOptions {
-  /** Whether to include diff sections, which let the report group a change that many objects have in common. */
+  /**
+   * Whether to also return the diff in sections. The plan's report uses them to show a change only once if many objects
+   * have it in common.
+   */
   withSections?: boolean;
   /** For a diff of Argo CD or Flux objects, the file that defines each object, by `KIND NAMESPACE/NAME`. */
   files?: ReadonlyMap<string, string>;

@@ -60,18 +60,20 @@ interface RolloutTarget {
 type PreviewTarget = Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined };
 
 /**
- * Returns which of a chart's install and upgrade hooks follow Argo CD's rule of running in both installs and upgrades:
- * "All", or "ExceptJobs" for only those that do not run to completion. Returns undefined if the Release has no
- * `spec.render.argocd`.
+ * Argo CD runs a chart's install and upgrade hooks in both installs and upgrades. Returns which hooks of this Release
+ * follow that rule:
+ * - "All": every such hook.
+ * - "ExceptJobs": all except the hooks that run to completion, such as Jobs.
+ * - undefined: none, because the Release has no `spec.render.argocd`.
  */
 export function decideArgoHooks({ spec: { render: { argocd } } }: Release): RolloutKind["argoHooks"] {
   return argocd && (argocd.runAllHooks ? "All" : "ExceptJobs");
 }
 
 /**
- * Returns the settings that select a rollout's hooks. Their `action`, such as "Install" or "Upgrade", agrees with the
- * `.Release.IsInstall` that the chart sees. If the rollout has already started, `argoHooks` keeps its recorded value
- * even if the Release's spec has changed since.
+ * Returns the settings that select a rollout's hooks. The result's `action` is "Install" or "Upgrade", for example, and
+ * agrees with what the chart saw as `.Release.IsInstall`. If the rollout has already started, `argoHooks` keeps its
+ * recorded value, even if the Release's spec has changed since.
  */
 export function decideRolloutKind(
   release: Release,

@@ -55,8 +55,8 @@ function isConfiguration(object: Unstructured): boolean {
 }
 
 /**
- * Whether a rollback must apply this hook to restore its earlier content. That concerns hooks that hold configuration,
- * such as a ConfigMap, and that run in upgrades, because a later upgrade may have overwritten them.
+ * Whether a rollback must apply this hook to restore its earlier content. The hook must hold configuration, as a
+ * ConfigMap does, and must run in upgrades. A later upgrade may have overwritten such a hook.
  */
 function isRestored(
   object: Unstructured,
@@ -120,8 +120,8 @@ export function selectHooks(
           !isFiniteCustomKind(kind.group, kind.kind);
         return {
           ...settings,
-          // Update the object in place. Recreating it would lose keys that a Job has added, or a ServiceAccount's
-          // tokens.
+          // `argoHooks` or a rollback can apply a hook more often than Helm would. Update such a hook's object in
+          // place. Recreating it would lose keys that a Job has added, or a ServiceAccount's tokens.
           ...(added.has(object) || isRepeated) && isUpdatable && { deleteBefore: false },
           ...kind,
           name: getRecordName(object),
@@ -142,7 +142,7 @@ export function selectHooks(
     let order = 0;
     return hooks.map((hook, i) => {
       const previous = hooks[i - 1];
-      // Only a hook that runs to completion makes the following hooks wait.
+      // A hook waits for the previous hook only if that one runs to completion, as a Job does.
       if (
         previous?.runsToCompletion && (hook.weight !== previous.weight || hook.isSequential || !hook.runsToCompletion)
       ) order++;

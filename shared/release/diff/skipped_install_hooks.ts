@@ -1,6 +1,6 @@
 /**
- * Warns about a chart's install hooks that Argo CD runs in every sync, but that Convoy skips in upgrades unless the
- * Release sets `spec.render.argocd.runAllHooks`.
+ * Warns that Convoy skips some of a chart's install hooks in upgrades. Argo CD runs them in every sync. Convoy does so
+ * only if the Release sets `spec.render.argocd.runAllHooks`.
  * @module
  */
 import type { Release } from "../../api/mod.ts";

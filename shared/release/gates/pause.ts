@@ -30,8 +30,8 @@ export function checkPausedUninstall(ctx: Uses<"release" | "status" | "inventory
   const inventory = ctx.inventory();
   const hasObjects = managedEntries(inventory).some(({ group }) => !goesToHub(release, group)) ||
     recordedHooks(inventory).length > 0;
-  // If the Release's list of its objects (the inventory) is missing, the uninstall may still have objects to delete,
-  // because it then searches the cluster for objects with the Release's owner label.
+  // The uninstall may also delete objects that the Release's inventory does not list. If the inventory is missing, the
+  // uninstall searches the cluster for the Release's owner label. It may also delete the target namespace.
   const mayHaveMore = activeRender(status) && !isHubOnly(release) && (!inventory || getDisposableNamespace(release));
   return hasObjects || mayHaveMore ? holdUninstall(release) : undefined;
 }

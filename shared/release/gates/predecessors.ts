@@ -66,7 +66,8 @@ export async function checkPredecessors(ctx: GateContext, desired: PendingRollou
       ? `its GitRepository has not fetched this commit yet; convoy sync gitrepo/${name} -n ${namespace} fetches it now`
       : "it has not applied this revision yet";
   };
-  // A resume of the deployed Render needs only that the other Releases run, even if they have a change that waits.
+  // A resume scales the workloads that are already deployed back up from zero. It only requires the Release's
+  // dependencies and the Releases of lower cluster waves to be running. It does not wait for their pending changes.
   const isResume = rendered.renderRef === appliedRender(status)?.renderRef && desired.cluster.change === undefined &&
     wasStopped(ctx);
   const describeUnready: DescribeUnready = (other, until) =>

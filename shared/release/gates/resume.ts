@@ -10,7 +10,8 @@ import { formatNamespaceFlag } from "../../api/state/mod.ts";
 /** Whether the last apply has scaled the workloads to zero, whatever `spec.desiredState` says now. */
 export function wasStopped({ release, status, wallTime }: Uses<"release" | "status" | "wallTime">): boolean {
   const stopped: Release = { ...release, spec: { ...release.spec, desiredState: "Suspended" } };
-  // One of the digests can have changed together with the resume.
+  // Compute the digests that an apply with `desiredState: Suspended` would have recorded. One match is enough, because
+  // the user may have changed a setting or an override while resuming, which changes one of the two digests.
   return status.appliedSettings === settingsDigest(stopped) ||
     status.appliedOverrides === overridesDigest(stopped, wallTime);
 }

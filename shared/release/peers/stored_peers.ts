@@ -110,8 +110,8 @@ export async function readSurroundings(
 }
 
 /**
- * Returns `Surroundings` in which only this Release and its Cluster exist. Use it for a rollout that waits for no other
- * Release.
+ * Returns a view of the hub in which only this Release and its Cluster exist. Use it for a rollout that waits for no
+ * other Release.
  */
 export function isolateRelease(client: KubeClient, release: Release, cluster: Cluster | undefined): Surroundings {
   const { hub, deps } = indexHub(client, {

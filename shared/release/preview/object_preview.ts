@@ -33,9 +33,9 @@ export interface ObjectPreview {
   desired?: Unstructured | undefined;
   /** `Keep` and `HandOver` apply to an object that is removed from the Render, but not deleted. */
   effect?: "Delete" | "Keep" | "HandOver" | "Recreate";
-  /** The fields that cause the recreation, if the cluster names them. */
+  /** If `effect` is `Recreate`, the immutable fields that force it. Unset if the cluster's error does not name them. */
   immutable?: string[] | undefined;
-  /** Whether the object is a Release that is deleted while its own objects stay on their cluster. */
+  /** Set if the deleted object is a Release, and the objects that it has deployed stay on their cluster. */
   keepsObjects?: boolean | undefined;
   /** Why the object is not deleted. */
   reason?: string;

@@ -165,9 +165,9 @@ export function toObjectPreviews(
           note: `will not be deleted: ${reason}`,
         };
       }
-      // The entry is a Release that is deleted because its ReleaseSet was removed from the manifests. The previewed
-      // Release has never applied that Release and does not own it yet, so report the deletion without
-      // `previewDeletion`.
+      // The entry is a Release whose ReleaseSet was removed from the parent's manifests. Report its deletion directly.
+      // A preview of the deletion would check that the parent owns the Release, but the parent has not taken it over
+      // yet.
       if (entry.removedSet) {
         const effect = entry.keepsObjects ? "its objects stay" : "uninstalled";
         const note = `is deleted with ReleaseSet ${entry.removedSet}, and ${effect}`;

@@ -239,8 +239,8 @@ async function previewItems(
 }
 
 /**
- * Caches the result of `createChangeFinder` for each preview, so that the earlier manifests that it loads are loaded
- * once per preview instead of once per object.
+ * Caches the result of `createChangeFinder`, so that a preview loads the earlier manifests once instead of once per
+ * object.
  */
 const changeFinders = new WeakMap<ObjectsInput, ReturnType<typeof createChangeFinder>>();
 

@@ -30,9 +30,9 @@ export interface ConvertTools {
    */
   isStopped?: ((key: string) => Promise<boolean>) | undefined;
   /**
-   * If set, the conversion uses this result instead of running the check in `convertChecked`. That check reads the
-   * Secret with the confidential values of the top Argo CD or Flux object, and the conversion of an unmerged commit
-   * must not have access to them.
+   * The result of an earlier check that the conversion deploys no wrong values. If set, the conversion skips that
+   * check, which reads confidential values, such as Helm values that are not in Git, from a Secret. The conversion of
+   * an unmerged commit must not see those values.
    */
   check?: EntryCheck | undefined;
   /** The result of converting these files, if the caller already has it. */
@@ -41,9 +41,11 @@ export interface ConvertTools {
 }
 
 /**
- * Returns the Release whose references say which ConfigMaps and Secrets to load for a render. That is normally
- * `release` itself. A Release that converts an Argo CD or Flux repository may keep values of that tool's top object in
- * Secrets, because they are not in Git. For such a Release, this returns a copy that refers to those Secrets.
+ * Returns the Release to use when loading the ConfigMaps and Secrets for a render. That is normally `release` itself.
+ *
+ * A Release that converts an Argo CD or Flux repository can need more Secrets. They hold values that exist only on the
+ * cluster and not in Git, such as the Helm values of the top-level Application. For such a Release, this returns a copy
+ * that refers to those Secrets.
  */
 export function withEntryValues(release: Release): Release {
   const { spec, spec: { render } } = release;
@@ -82,8 +84,8 @@ export async function prepareConvertedJob(
   const converted = tools.converted ?? await convertChecked({ ...root, check: tools.check }, files, tools, values);
   tools.onConverted?.(converted);
   const { notes, outlines } = converted;
-  // If Convoy already deploys an application, keep the previous text of its Helm values and patches where the new text
-  // differs only by the blank lines that go-yaml adds (see `keepFolds`).
+  // The YAML library go-yaml adds blank lines to folded scalars (`>`). They must not change the Helm values or patches
+  // of an application that Convoy already deploys. So keep the previous text if such lines are the only difference.
   const switched = last?.objects.filter((one) => one.kind === "Release" && !getField(one, "spec", "observeOnly")) ?? [];
   const objects = keepFolds(converted.objects as unknown as Unstructured[], switched);
   const manifests = objects.map((object) => ({

@@ -51,8 +51,8 @@ import { getSourceObject } from "../../hub/source_use/mod.ts";
 
 const EMPTY_RENDER_HINT = "the path in spec.source, or set spec.allowEmpty: true if this is intended";
 /**
- * What to correct after an empty render, by the kind that the Release was converted from. The Release's spec is
- * generated, so users must edit the Argo CD or Flux object instead.
+ * The settings that a user should check after an empty render of a converted Release. The keys are the kinds of Argo CD
+ * and Flux objects. The Release's spec is generated, so the user must edit that object instead.
  */
 const TOOL_HINTS: Record<string, string> = {
   Application: "the Application's source, or set its spec.syncPolicy.automated.allowEmpty: true if this is intended",
@@ -117,9 +117,9 @@ export async function prepareJob(...input: Parameters<typeof readJob>): Promise<
   const [artifacts, release, source] = input;
   const job = await readJob(...input).catch((error) => Promise.reject(withSubmoduleHint(error, source)));
   const notes = describeSubmodules(selectUsed(job, source.submodules?.skipped), source.submodules?.fix);
-  // Fail if the render uses a submodule that a local clone lacks (`submoduleFix` is set), because the result would miss
-  // files that the server may have. If a GitRepository does not fetch a submodule, nothing is deployed from that
-  // submodule, so a note is enough.
+  // The render uses a missing submodule if `notes` has an entry. In a local clone (`submoduleFix` is set), fail,
+  // because the server may have the submodule's files and render a different result. On the server, a note is enough,
+  // because nothing is deployed from a submodule that the GitRepository does not fetch.
   if (notes[0] && artifacts.submoduleFix && !release.spec.render.convert) {
     throw new ArtifactError("FetchFailed", `${notes[0].file}: ${notes[0].message}`);
   }

@@ -235,9 +235,9 @@ export class Renderer {
       if (isValid) {
         if (outcome instanceof Blocked) return outcome;
         const content = await this.loadContent(release, outcome.renderRef);
-        // Before the deployed objects are applied again, render them again if they contain values from the cluster,
-        // such as a password that may have been rotated. The check of `digests` above does this only for a Helm
-        // Release, not for the charts in a kustomization.
+        // A reapply must render again if the cached objects contain values from the cluster, such as a password that
+        // may have been rotated. `isValid` already forces that for a Helm Release, but not for a chart inside a
+        // kustomization.
         const isStale = isReapplied && isActive(outcome, release, state) && content?.clusterValues?.length;
         if (content && !isStale) return await this.#toRendered(release, source, inputs, { ...content, ...outcome });
       }
@@ -263,8 +263,8 @@ export class Renderer {
       }
     };
     try {
-      // For `convoy sync`, Helm's `.Capabilities` must be read from the cluster again. The loader has already done that
-      // if it knew that the chart uses them. If it did not know, request the refresh here.
+      // `convoy sync` must read Helm's `.Capabilities` from the cluster again. The loader has already done so for a
+      // chart that is known to use them. For any other chart, request the refresh here.
       const capabilities = () =>
         this.loader.capabilities(release, target, isSynced && !this.loader.usesCapabilities(release));
       const engines = meter.engines(this.#engines);
@@ -397,8 +397,8 @@ function createCanceledError(): NotReadyError {
 
 /** Whether the cached outcome is the active Render, which stays valid even if the objects that it looked up change. */
 function isActive(outcome: CachedRender["outcome"], { status }: Release, state: InstallState): boolean {
-  // Return false while the Release is observe-only, because Argo CD or Flux can then deploy a new revision at any time,
-  // with new generated values such as passwords.
+  // While the Release is observe-only, a cached outcome can go out of date: Argo CD or Flux can deploy a new revision
+  // at any time, with new generated values such as passwords.
   if (status?.observedSince) return false;
   if (outcome instanceof Blocked || (state !== "Installed" && state !== "Installing")) return false;
   return outcome.renderRef === activeRender(status)?.renderRef;

@@ -77,9 +77,9 @@ export interface Submodules {
   absent: string[];
   /** Those that `spec.recurseSubmodules` would fetch. */
   skipped: string[];
-  /** The value of `status.source.submoduleCommits`. */
+  /** The commits of the submodules that were not fetched, by path. It is stored in `status.source.submoduleCommits`. */
   commits: Record<string, string>;
-  /** The skipped submodules that the applied revision lacked, or had at another commit. */
+  /** The skipped submodules that were added, or moved to another commit, since the applied revision. */
   changed: string[];
   /** Advice for the user on how to fetch the skipped submodules. */
   fix: string;

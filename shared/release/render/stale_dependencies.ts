@@ -1,4 +1,8 @@
-/** Decides whether a committed chart dependency of the wrong version fails a render, or is a warning. @module */
+/**
+ * Checks for subcharts that are committed to `charts/` with the wrong version. Decides whether such a subchart fails
+ * the render or only causes a warning.
+ * @module
+ */
 import { getEnvironment, type Release, RELEASE_SET } from "../../api/mod.ts";
 import type { ArtifactStore } from "../../render/artifact/mod.ts";
 import {
@@ -15,8 +19,8 @@ import type { Source } from "./source.ts";
  * @throws RenderError if the Release would deploy such a mismatch for the first time
  */
 export function checkStaleDependencies(job: RenderJob, release: Release, source: Source): void {
-  // A mismatch that `status.warnings` already reports is deployed, so it is not new. This works even if the files of
-  // the deployed revision are no longer stored.
+  // Skip a mismatch that is already deployed. `isApplied` shows that only while the files of the deployed revision are
+  // still stored, so also skip a mismatch that `status.warnings` reports.
   const { warnings = [] } = release.status ?? {};
   const added = job.staleDependencies?.filter((stale) =>
     !stale.isApplied && !warnings.includes(describeProblem(stale))
@@ -44,9 +48,9 @@ export async function listAppliedFiles(
 }
 
 /**
- * Whether a subchart of the wrong version is only a warning for this Release. That is so, for example, for a chart from
- * a registry, which the user may be unable to correct. It is also so for an application that was converted from Argo CD
- * or Flux, which must keep deploying as it did with that tool.
+ * Whether a subchart of the wrong version causes only a warning for this Release. That applies, for example, to a chart
+ * from a registry, which the user may be unable to correct. It also applies to an application that was converted from
+ * Argo CD or Flux, which must keep deploying as it did with that tool.
  */
 function isTolerated({ spec: { source, convertedFrom, render } }: Release): boolean {
   return Boolean(!source.git || convertedFrom || render.argocd || render.helm?.expectsNewVersion);

@@ -10,7 +10,7 @@ import { findHook, getGeneratedPrefix, hasSucceeded } from "./live_hooks.ts";
 
 /**
  * Returns the name of the Application that tracks the object. For an Application outside Argo CD's own namespace, the
- * name has the form `NAMESPACE_NAME`.
+ * name starts with the Application's namespace and an underscore, as in `team_web`.
  */
 export function findInstanceName({ metadata }: Unstructured): string | undefined {
   const { annotations = {}, labels = {}, managedFields = [] } = metadata;
@@ -23,7 +23,7 @@ export function findInstanceName({ metadata }: Unstructured): string | undefined
  * Returns the Application on the target cluster that `instance` names, if there is exactly one. `instance` is a result
  * of {@link findInstanceName}.
  *
- * The search is not limited to what the Release may access. That is safe, because the Release's author never sees the
+ * The search ignores the Release's access restrictions. That is safe, because the Release's author never sees the
  * Application, and learns only whether hooks run.
  */
 export async function findApplication(
@@ -39,7 +39,8 @@ export async function findApplication(
 
 /**
  * Reads an Application's last deployment from its status. A hook counts as already run unless the status or the hook's
- * live object shows otherwise. This matches Argo CD, which would not run the hook until a commit changes an object.
+ * live object shows otherwise. Argo CD would not run such a hook either, until a commit changes an object.
+ *
  * @returns the deployment, or a message that says why the Release must run all hooks
  */
 export function readArgoDeployment(ctx: TakeoverContext, application: Unstructured): LastDeployment | string {
@@ -64,8 +65,8 @@ export function readArgoDeployment(ctx: TakeoverContext, application: Unstructur
     };
   }
   const results = getItems(state, "syncResult", "resources");
-  // The sync of a parent Application can overwrite the status of a finished sync with an old copy. In that case, check
-  // each hook's own result.
+  // A finished sync can still have the phase `Running`, because the sync of a parent Application can overwrite the
+  // status with an old copy. The phase then hides a failure, so check each hook's own result.
   const isStale = state.phase === "Running" && state.finishedAt !== undefined;
   const hasFailed = [state.phase, ...isStale ? results.map(({ hookPhase }) => hookPhase) : []]
     .some((phase) => phase === "Failed" || phase === "Error");

@@ -1,4 +1,4 @@
-/** Compares a hook of a Render with the one that another tool has run. @module */
+/** Checks whether a hook that Convoy has rendered is the same as a hook that another tool has run. @module */
 import { parseJson } from "../../base/json/mod.ts";
 import { asStrings, getField } from "../../base/json_fields/mod.ts";
 import { desiredObject, estimateTakeover, impersonation } from "../../cluster/apply/mod.ts";
@@ -14,7 +14,7 @@ const IGNORED = [
   ...["hook", "hook-test", "hook-run", "hook-render"].map((name) => `/metadata/annotations/convoy.kumodo.io~1${name}`),
 ].map(parsePattern);
 
-/** Whether two manifests are equal, apart from their namespace and the metadata by which tools track objects. */
+/** Whether two manifests are equal. It ignores their namespace and the tools' tracking labels and annotations. */
 export function isSameHook(
   recorded: Unstructured,
   rendered: Unstructured,
@@ -36,8 +36,8 @@ export async function isCreatedFrom(
   const applied = text && unlessThrown(SyntaxError, () => parseJson(text));
   const named = { ...manifest, metadata: { ...manifest.metadata, name: live.metadata.name } };
   if (getField(applied, "metadata")) {
-    // Ignore the labels and annotations by which the deploying tool tracks objects, by copying those of the live object
-    // into both manifests. Only the live object shows which ones the tool has set.
+    // Copy the live object's tracking labels and annotations into both manifests, so that the comparison ignores them.
+    // Only the live object shows which ones the deploying tool has set.
     return isSameHook(
       withLiveTracking(withoutHookFinalizer(applied as unknown as Unstructured), live, release),
       withLiveTracking(withoutHookFinalizer(named), live, release),

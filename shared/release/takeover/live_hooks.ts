@@ -62,17 +62,17 @@ function leavesNoObject(hook: RenderHook): boolean {
 }
 
 /**
- * Returns the hook's name without the hash that Convoy appends to a `generateName`, or undefined if it has no such
- * hash.
+ * Returns the prefix of a generated hook name. Convoy appends 8 hex digits to a `generateName`, so `migrate-1a2b3c4d`
+ * gives `migrate-`. Returns undefined if the name does not end in such digits.
  */
 export function getGeneratedPrefix({ object }: RenderHook): string | undefined {
   return /^(.+)[0-9a-f]{8}$/.exec(object.metadata.name)?.[1];
 }
 
 /**
- * Infers the last deployment by an earlier Release that no longer exists in Convoy. Its status is gone, so only the
- * hook objects that it left on the cluster can show that a hook has failed or changed. Returns undefined if a hook of
- * its last rollout has not succeeded.
+ * Infers the last deployment for an application whose earlier Release no longer exists in Convoy. That Release's status
+ * is gone, so only its hook objects on the cluster can show that a hook has failed or changed. Returns undefined if any
+ * hook of its last rollout is unfinished or has failed.
  * @param live an object of the application
  */
 export async function inferLostDeployment(

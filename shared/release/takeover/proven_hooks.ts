@@ -34,11 +34,11 @@ export const PROVEN_HOOKS = "the takeover changes no object, and the other tool 
 const LOST_HOOKS =
   "an earlier Release of this name has deployed the same objects, and the cluster shows no hook that failed or changed";
 
-/** The phases whose hooks a takeover skips. Messages put `reason` after the word "because". */
+/** The hook phases that a takeover skips. `reason` completes a message of the form "… because REASON". */
 interface ProvenPhases {
   phases: HookPhase[];
   reason: string;
-  /** Why the other hooks run. Messages put it after "because" too. */
+  /** Why the hooks of the remaining phases run. It completes a message of the form "… because CAUSE". */
   cause?: string | undefined;
 }
 
@@ -54,8 +54,10 @@ interface Takeover {
 }
 
 /**
- * Whether the Release's next rollout may skip some of `hooks` because another tool has already run them. The Release
- * must have deployed nothing yet or have been observe-only since, and a hook must run to completion, as a Job does.
+ * Whether the Release's next rollout may skip some of `hooks`, because another tool has already run them. Both of these
+ * must hold:
+ * - The Release has never deployed anything, or has had `observeOnly` since its last deployment.
+ * - At least one hook runs to completion, as a Job does. `OnFailure` hooks do not count.
  */
 export function maySkipHooks({ status }: Pick<Release, "status">, hooks: readonly RenderHook[]): boolean {
   return (!activeRender(status) || status?.observedSince !== undefined) &&
@@ -78,7 +80,10 @@ export async function findProvenPhases(ctx: TakeoverContext, takeover: Takeover)
   }
 }
 
-/** Like `previewHooks`, but reads the cluster to find the hooks that a takeover skips. `proven` lists those. */
+/**
+ * Returns the hooks that a rollout would run. It reads the cluster to find the hooks that a takeover would skip because
+ * they have already run, and lists those in `proven`.
+ */
 export async function previewHooksOnCluster(
   ctx: TakeoverContext & { inventory: ReleaseInventory | undefined; now: number },
   manifests: readonly Unstructured[],
@@ -121,8 +126,8 @@ async function checkTakeover(ctx: TakeoverContext, { objects, hooks }: Takeover)
   const deployment = await (isLost ? inferLostDeployment(ctx, live, hooks) : findLastDeployment(ctx, live)) ??
     "no record shows that the last deployment has succeeded";
   if (typeof deployment === "string") return runAll(deployment);
-  // Trust the other tool's deployment only if it is newer than Convoy's last apply of the object. The tool's record of
-  // it, such as Helm's release Secret, remains on the cluster after Convoy has taken over.
+  // The other tool's record, such as Helm's release Secret, remains on the cluster after Convoy has taken over, and
+  // becomes outdated. So trust it only if it is newer than Convoy's last apply of the object.
   const applied = !isLost && live.metadata.managedFields?.find(isOwnEntry);
   if (applied && !(deployment.time > Date.parse(applied.time ?? ""))) {
     return runAll("the other tool has not deployed the application since Convoy last applied it");
@@ -158,7 +163,8 @@ async function findLastDeployment(
       : await findFluxObject(ctx, live, "Kustomization"));
   if (deployer?.kind === "Application") return readArgoDeployment(ctx, deployer);
   if (deployer?.kind === "Kustomization") return readKustomizationDeployment(ctx, deployer);
-  // Prefer Argo CD to Helm's record, which is outdated if Argo CD has taken the application over from Helm.
+  // If Argo CD tracks the object, do not use Helm's release Secret. That Secret is outdated if Argo CD has taken the
+  // application over from Helm.
   if (instance && !deployer) return inferArgoDeployment(ctx, live);
   const storage = getString(deployer, "status", "storageNamespace") ||
     live.metadata.labels?.["helm.toolkit.fluxcd.io/namespace"];

@@ -32,9 +32,9 @@ export function findMissedProtection(
 }
 
 /**
- * Whether the ReleaseSet has a setting that would keep some of the Release's objects on deletion, such as
- * `deletionPolicy: Orphan`, even if it has not written that setting to the Release's spec yet.
- * @param built the Release's spec in the ReleaseSet's newest revision, which includes the overrides from ConfigMaps
+ * Whether the ReleaseSet's settings, such as `deletionPolicy: Orphan`, would keep some objects when the Release is
+ * deleted. A setting counts even if the set has not written it to the Release's spec yet.
+ * @param built the spec that the set's newest revision gives the Release, including the overrides from ConfigMaps
  */
 export function wouldKeepObjects(
   set: ReleaseSet,

@@ -49,8 +49,8 @@ export interface SourceProblem {
 export type SourcePins = ReadonlyMap<string, SourcePin | SourceProblem>;
 
 /**
- * Lists the `value` of each resolved pin, such as a chart version. For a pin whose commit is still being fetched, it
- * lists the name of the GitRepository that fetches it.
+ * Lists the values to which a set's inputs are pinned, such as chart versions. If an input's commit is still being
+ * fetched, the list has the name of the GitRepository that fetches it.
  */
 export function listPinnedValues(pins: SourcePins): string[] {
   return [...pins.values()].flatMap((pin) => "value" in pin ? pin.value : pin.snapshot ?? []);

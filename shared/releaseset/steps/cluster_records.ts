@@ -139,10 +139,10 @@ export class ClusterRecords {
         unproven: unproven || undefined,
         rolledBack,
         failure: failure && { revision: failure.revision, step: failure.step, rolledBack: failure.rolledBack },
-        // Drop the hold of a cluster that the ReleaseSet no longer selects, because promotion gates no longer apply to
-        // it. Keep the hold in two cases: while the ReleaseSet is paused, so that the cluster starts no rollout, and
-        // while the hold names a revision that the ReleaseSet has stopped deploying, so that the cluster does not start
-        // that one.
+        // A hold keeps a cluster from starting the rollout of certain revisions. Drop it once the ReleaseSet no longer
+        // selects the cluster, because promotion gates then no longer apply. Keep it anyway in two cases:
+        // - The ReleaseSet is paused, so the cluster must start no rollout.
+        // - The hold names a revision that the ReleaseSet has stopped deploying, so the cluster must not start it.
         hold: selected.has(name) || spec?.suspend || hold?.revisions.some((id) => !valid.has(id)) ? hold : undefined,
       });
       if (!groups.has(text)) groups.set(text, { clusters: {}, ...JSON.parse(text) });

@@ -142,9 +142,9 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   const active = own.filter((state) => participates(context, state));
   const outdated = active.filter(({ current }) => !current);
   const failure = describeFailedDeployment(own);
-  // Count a cluster that the ReleaseSet cannot update ("Held"), such as a paused or unreachable one, as missing the
-  // revision. It may still run what the user wants to undo. The exception is a Release that was paused after the
-  // deployment finished, which still has the revision.
+  // "Held" means that the ReleaseSet cannot update the Release, for example because the Release is paused or its
+  // cluster is unreachable. Assume that such a Release lacks the revision, because it may still run what the user wants
+  // to undo. The exception is a Release that was paused only after it had deployed the revision.
   const mayLackIt = ({ excluded, current, isOnlyPaused, isRejected }: ReleaseEvidence): boolean =>
     excluded === "Held" && !(record.entry?.result === "Deployed" && current && isOnlyPaused && !isRejected);
   const missing = own.filter((state) =>

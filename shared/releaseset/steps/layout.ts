@@ -40,8 +40,8 @@ const layouts = new WeakMap<ReleaseSet["spec"], string>();
 export function digestLayout({ spec }: ReleaseSet): string {
   if (layouts.has(spec)) return layouts.get(spec)!;
   const steps = (spec.strategy.steps ?? []).map(({ clusters, upTo }) => [clusters, upTo]);
-  // The namespace of the Clusters is part of the layout. Convoy's API server rejects a change of it, but a
-  // kube-apiserver with Convoy's CRDs does not.
+  // Include the namespace of the Clusters, because changing it selects other clusters. Convoy's API server rejects that
+  // change, but a kube-apiserver with Convoy's CRDs accepts it.
   const { namespace } = spec.clusters;
   layouts.set(spec, sha256(canonicalJson(namespace === undefined ? steps : [namespace, steps])).slice(0, 12));
   return layouts.get(spec)!;

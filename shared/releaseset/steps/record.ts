@@ -239,9 +239,9 @@ export class StepRecord {
     if (!entry || (entry.result === result && !message)) return;
     if (entry.result !== result) entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
     const describesResult = entry.trigger === "Promotion" || (entry.trigger === "Pin" && entry.result === "Failed");
-    // When a failed history entry is retried, its result becomes Progressing again, so keep the failure in `stall`.
-    // When a newer revision supersedes the entry, clear `Overdue`, because a rollout that was only slow says nothing
-    // about the next revision.
+    // `stall` marks a revision as a bad target for a rollback. A retry changes the result from Failed to Progressing,
+    // so keep the failure in `stall`. Clear `Overdue` once a newer revision supersedes the entry, because a rollout
+    // that was only slow does not show that its revision is bad.
     if (entry.result === "Failed" && result === "Progressing") entry.stall = "Failed";
     if (result === "Superseded" && entry.stall === "Overdue") delete entry.stall;
     entry.result = result;

@@ -90,8 +90,8 @@ export function compareWithRollback(context: StepContext, id: string): boolean |
   for (const state of assignClusters(context, id).own) {
     const { rolledBack } = records.get(state.cluster);
     if (!rolledBack) continue;
-    // Skip the comparison for a cluster that already runs the revision `id`, but only if the cluster has finished its
-    // rollback. If the rollback is unfinished, deploying `id` would cancel it.
+    // Skip a cluster if it already runs the revision `id` and has finished its rollback. An unfinished rollback still
+    // needs the comparison, because deploying `id` would cancel it.
     const base = records.compare(state.cluster, findBase(context, state.cluster));
     if (!isClusterOutdated(state) && !(base && isClusterOutdated(base))) continue;
     for (const undone of rolledBack) results.add(compareCluster(context, state, undone, id));

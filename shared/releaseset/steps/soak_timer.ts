@@ -22,7 +22,7 @@ export class SoakTimer {
     return this;
   }
 
-  /** Whether the current reconcile has read a soak period that is not over yet. */
+  /** Whether any soak period is still running. Only periods that `read` has seen in this reconcile count. */
   get isRunning(): boolean {
     return this.#current.values().some(({ ms, durationMs }) => ms < durationMs);
   }

@@ -1,14 +1,15 @@
 /**
  * Records in a ReleaseSet step's history why the rollout of a revision is stalled, for example because its Pods are
- * failing. A rollback of a later step uses this to find a healthy revision at which it can end.
+ * failing. When a later step rolls back, it uses these records to choose a healthy revision as its target.
  * @module
  */
 import type { SetHistoryEntry } from "../../api/mod.ts";
 import { hasClusterRolledOut, participates, type StepResult } from "./context.ts";
 
 /**
- * How long a step may roll out before it counts as `Overdue`. Only elapsed time shows that a hook or a custom resource
- * hangs. The rollout's timeout is no substitute, because a user may stop waiting long before it expires.
+ * How long a step may roll out before it counts as `Overdue`. A hook or a custom resource that hangs reports no error,
+ * so only elapsed time reveals it. This is separate from the rollout's timeout, because a user may give up and push a
+ * new revision long before that timeout expires.
  */
 const OVERDUE_MS = 120_000;
 

@@ -41,7 +41,10 @@ export interface RolloutState {
   podsUnknown?: string | undefined;
   /** Whether a workload has no ready Pod. */
   isDown?: boolean | undefined;
-  /** Whether a workload or a hook has Pods that crash, or that cannot be created, scheduled, started or made ready. */
+  /**
+   * Whether the Pods of a workload or a hook are failing. This covers crashes, and failures to create a Pod, schedule
+   * it, start it or make it ready.
+   */
   hasFailingPods?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
@@ -60,8 +63,8 @@ export interface RolloutState {
   /** Whether the Release waits for a manual sync. It still runs its previous revision, so it is not unavailable. */
   awaitsSync?: boolean | undefined;
   /**
-   * Whether the Release waits for a manual sync because it would change objects that are labeled as belonging to
-   * another Release, and that Release does not exist in Convoy.
+   * Whether the Release waits for a manual sync because it would change objects of a lost Release. A Release is lost if
+   * it no longer exists in Convoy, but the labels of live objects still name it as their owner.
    */
   overwrites?: boolean | undefined;
   /** Why the update is not running: it has failed and is being retried, or it waits for something else. */
@@ -120,8 +123,8 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   /** Whether a user has pinned or rolled it back, or holds it after a failure. */
   isRejected?: boolean | undefined;
   /**
-   * Whether `convoy pause` is all that keeps the Release from rolling out. A pause leaves the objects on its cluster as
-   * they are.
+   * Whether `convoy pause` is the only reason why the Release does not roll out. A pause leaves the objects on its
+   * cluster as they are.
    */
   isOnlyPaused?: boolean | undefined;
   /** Whether the revision creates the Release, or changes its `dependsOn` or `clusterWave`. */

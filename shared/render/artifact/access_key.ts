@@ -66,8 +66,9 @@ export function cacheAccessKey(
 }
 
 /**
- * Returns the secret key for configuration digests, and creates it if needed. These digests are annotations on a Pod
- * template, which restart the workload when its ConfigMaps or Secrets change.
+ * Returns the secret key for configuration digests, and creates the key if needed. A configuration digest is a hash of
+ * a workload's ConfigMap and Secret data. Convoy writes it to the Pod template, so that a change of the data restarts
+ * the workload.
  */
 export function ensureDigestKey(
   { client, options }: { client: KubeClient; options?: { systemNamespace?: string | undefined } },

@@ -44,8 +44,9 @@ export type FileFilter = (path: string, digest: string | undefined) => boolean;
 /** Looks up the files of an artifact. A trailing slash or `.` in the path of a directory is ignored. */
 export interface ArtifactIndex {
   /**
-   * Identifies the whole set of files. If it is set, a digest of the files hashes this string instead of each file's
-   * entry, which is faster but gives a different digest. So set it only where digests are never stored.
+   * Identifies the artifact's content. If a render lists the whole artifact, the read cache hashes this string instead
+   * of every file. That is faster, but the two methods give different digests for the same files. So set it only if the
+   * read cache's digests are never stored.
    */
   readonly identity?: string;
   file(path: string): ArtifactFile | undefined;
@@ -57,8 +58,8 @@ export interface ArtifactIndex {
 /** Stores artifacts by digest. A partially written artifact is never visible. */
 export interface ArtifactStore {
   /**
-   * Advice that error messages give on how to get the files of a submodule that was not fetched. It is set only for a
-   * store whose files come from somewhere other than a GitRepository, such as a local clone.
+   * Advice for error messages, which tells the user how to fetch a missing submodule. It is set only if the store's
+   * files do not come from a GitRepository, for example if they come from a local clone.
    */
   readonly submoduleFix?: string | undefined;
   has(digest: string): Promise<boolean>;

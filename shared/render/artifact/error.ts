@@ -1,4 +1,4 @@
-/** `Unsafe` covers device files, paths or symlinks that escape the root, and dangling symlinks. */
+/** `Unsafe` means a device file, a dangling symlink, or a path or symlink that escapes the root. */
 type ArtifactProblem = "NotFound" | "Unsafe" | "TooLarge" | "Corrupt" | "FetchFailed";
 
 /** An artifact or one of its entries cannot be stored, read or fetched. The message never includes file content. */

@@ -11,14 +11,14 @@ export class MemoryArtifactStore extends TreeStore implements ArtifactStore {
   readonly #trees = new Map<string, Tree>();
   readonly #contents = new Map<string, Uint8Array>();
 
-  /** @param readLazily returns the content of an entry of {@link putTree}, by its hash */
+  /** @param readLazily takes the hash of a file that {@link putTree} has listed, and returns the file's content */
   constructor(private readonly readLazily: (hash: string) => Promise<Uint8Array>, readonly submoduleFix?: string) {
     super(defaultLimits.entries);
   }
 
   /**
    * Stores a list of files without their content, which is read on demand. Returns the artifact's digest.
-   * @param identity values that uniquely identify the list. If set, the digest is a hash of them instead of all files
+   * @param identity values that uniquely identify the list. If set, they are hashed for the digest, and the list is not
    */
   putTree(tree: Tree, identity?: unknown[]): string {
     const digest = identity ? `sha256:${sha256(JSON.stringify(identity))}` : treeDigest(tree.entries);

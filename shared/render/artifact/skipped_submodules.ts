@@ -4,7 +4,7 @@ import type { ArtifactFile, NewEntry } from "./contract.ts";
 /** Only an artifact with a skipped submodule has this file. It is no input of a render. */
 export const SKIPPED_SUBMODULES = ".convoy-skipped-submodules";
 
-/** Maps the path of each submodule that was not fetched to its commit, which is "" if Convoy 0.5.0 stored it. */
+/** Maps the path of each unfetched submodule to its commit. The commit is "" in artifacts stored by Convoy 0.5.0. */
 export type SkippedSubmodules = ReadonlyMap<string, string>;
 
 export function encodeSkippedSubmodules(submodules: SkippedSubmodules): NewEntry {
@@ -19,7 +19,7 @@ export async function readSkippedSubmodules(file: Pick<ArtifactFile, "read"> | u
   return new Map(paths.map((path, i) => [path, commits[i] ?? ""]));
 }
 
-/** Lists the submodules that are known to be at another commit than before. */
+/** Lists the submodules whose commit has changed. It skips a submodule if its old or new commit is unknown. */
 export function listChangedSubmodules(before: SkippedSubmodules, after: SkippedSubmodules): string[] {
   return [...after].filter(([path, commit]) => commit && commit !== (before.get(path) || commit)).map(([path]) => path);
 }

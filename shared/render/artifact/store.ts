@@ -128,8 +128,8 @@ export class DiskArtifactStore extends TreeStore implements ArtifactStore {
 
   protected override readContent(hash: string, ref?: ArtifactRef, size?: number): Promise<Uint8Array> {
     return this.#readBlob(hash, size).catch(async (error) => {
-      // Repair the damaged artifact by downloading it again now. The method `files` would repair it too, but callers
-      // cache its result, so they may retry the read without calling it.
+      // Download the damaged artifact again now, so that the next read succeeds. Do not leave the repair to `files`:
+      // callers cache the file list, so a retry may never call that method.
       if (error instanceof ArtifactError && ref?.url) await this.#downloadTree(ref).catch(() => {});
       throw error;
     });

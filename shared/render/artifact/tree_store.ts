@@ -15,7 +15,7 @@ import { normalizePath, resolvePath, type Tree, type TreeEntry } from "./tree.ts
 export abstract class TreeStore {
   readonly #paths = new PathDigests((hash) => this.readContent(hash));
 
-  /** @param maxEntries the maximum number of files to which directory symlinks may expand */
+  /** @param maxEntries the maximum number of files to list when following directory symlinks */
   constructor(private readonly maxEntries: number) {}
 
   /** Returns undefined if the tree is not stored locally. */
@@ -86,7 +86,7 @@ export abstract class TreeStore {
     return readSkippedSubmodules(found && "file" in found ? this.#file(ref, tree, found.file) : undefined);
   }
 
-  /** Returns one string for each file that is reached through a symlink. It contains the file's paths and digest. */
+  /** Returns a string for each file that is reached through a symlink, made of its `path`, `linkedAt` and `digest`. */
   #describeLinked(ref: ArtifactRef, tree: Tree): Set<string> {
     const files = [...this.#listPlain(ref, tree, tree.links), ...this.#listLinked(ref, tree, tree.links)];
     return new Set(files.map(({ path, linkedAt, digest }) => [path, linkedAt, digest].join("\0")));

@@ -9,11 +9,11 @@ import type { RenderedRelease } from "./render.ts";
 import { reprintFolded, trimBreak } from "./kustomize/folded_scalars.ts";
 
 /**
- * Removes the final newline of a string if the deployed value lacks it and the string is the last text in its template.
+ * Removes the final newline of a string at the end of a YAML document, if the deployed value has no final newline.
  *
- * Helm and Convoy append a newline to each YAML document. If the document ends with a block scalar, that newline
- * becomes part of the string. An object that Flux has deployed can lack it: Flux always uses a post-renderer, and Helm
- * 4 then parses the document before it appends the newline.
+ * Helm and Convoy append a newline to each document. If the document ends with a block scalar, that newline becomes
+ * part of the string. A value that Flux deployed may lack it: Flux always uses a post-renderer, and in that case Helm 4
+ * parses the document before it appends the newline.
  */
 export function keepFinalNewlines(rendered: RenderedRelease, deployed: readonly Unstructured[]): RenderedRelease {
   const endings = new Set(rendered.outputs[0]?.manifests.map(({ text }) => getLastLine(text)).filter(Boolean));

@@ -34,12 +34,14 @@ export function hasOtherValues(record: JsonObject | undefined, { job, settings }
 }
 
 /**
- * Selects `.Release.Revision` for a chart that Helm has installed, and that Convoy now only observes or starts to
- * deploy.
- * - If the objects at Helm's current revision number equal those in Helm's record, it selects that number.
- * - Otherwise a Release that deploys gets `upgrade`, the number of the next revision.
- * - A Release that only observes still gets Helm's number, unless an object with that number in its name, such as the
- *   Job `migrate-7`, has changed. Helm would never update that object, but create one with the next number.
+ * Selects `.Release.Revision` for a chart that Helm has installed, when Convoy observes it or takes it over. It renders
+ * the chart with Helm's current revision number, and compares the objects with Helm's record.
+ * - If it cannot compare them, it selects `upgrade`, the next number.
+ * - If they are equal and Helm's status is `deployed`, it selects the current number.
+ * - Otherwise, a Release that deploys gets `upgrade`, and one that only observes gets the current number.
+ *
+ * An observing Release also gets `upgrade` if a changed object has the number in its name, such as the Job `migrate-7`.
+ * Helm would never update that Job, but would create `migrate-8`.
  */
 export async function selectRevision(
   renderer: JobRenderer,

@@ -36,8 +36,8 @@ export interface RenderContent extends RenderFacts {
   /** The digest of the Helm values. It is set for a chart that generates values, such as random passwords. */
   valuesDigest?: string | undefined;
   /**
-   * For a Release that converts an Argo CD or Flux repository, a summary of each application's last successful build.
-   * The next conversion uses it if a commit breaks that build.
+   * A summary of each application's last successful build. It is set for a Release that converts an Argo CD or Flux
+   * repository. If a commit breaks an application's build, the conversion falls back to this summary.
    */
   outlines?: string | undefined;
 }
@@ -57,8 +57,8 @@ export interface ResolvedRender extends RenderContent {
 }
 
 /**
- * Where a render finds the values that the chart generated earlier, such as random passwords, and which of them it
- * reuses.
+ * Tells a render how to reuse values that the chart generated earlier, such as random passwords. `earlier` finds the
+ * objects that hold them, and `keeps` selects the values to reuse.
  */
 export interface GeneratedSource {
   earlier: EarlierObject;
@@ -88,8 +88,8 @@ export interface ResolveContext {
   /** The objects of the active Render, if `load` withholds it. Only their identities affect the result. */
   deployed?: readonly Unstructured[] | undefined;
   /**
-   * Returns the secret key for hashing ConfigMap and Secret data into the Pod template annotations that restart a
-   * workload. Only a Convoy server has the key.
+   * Returns the secret key for hashing a workload's ConfigMap and Secret data. The hash is written to the Pod template,
+   * so that a change of the data restarts the workload. Only a Convoy server has the key.
    */
   getDigestKey?: (() => Promise<string>) | undefined;
   /** The objects whose configuration digests are kept, instead of the active Render's. */
@@ -130,8 +130,8 @@ export class JobRenderer {
     const operation = `read the generated values of ${object.kind} "${object.metadata.name}"`;
     const { reader } = this.context;
     const result = await reader.readLive(object);
-    // If the Release's ServiceAccount may not read the object, use the Cluster's credentials to check whether the
-    // object is simply missing. Before the first install, the RBAC rules that allow the read may not be applied yet.
+    // Before the first install, the RBAC rules that let the Release's ServiceAccount read the object may not exist yet.
+    // So if the read is forbidden, use the Cluster's credentials to check whether the object is simply missing.
     const isMissing = result.state === "Failed" && result.isForbidden &&
       (await reader.readLive(object, { isProbe: true })).state === "NotFound";
     return isMissing ? undefined : requireRead(result, operation);
@@ -240,7 +240,8 @@ export class JobRenderer {
     const isHidden = !hasPlaceholders && (rendersSecrets(release) || rendered.looksUpSecrets);
     const getKey = getDigestKey && (async () => `${await getDigestKey()} ${keyOf(release)} ${isHidden}`);
     const isWithheld = hasPlaceholders && (this.active?.secretInputs || this.active?.lookedUpSecrets);
-    // Keep these reads out of the reader's `log`, because a change of these objects must not trigger a new render.
+    // A change of an object in the reader's `log` triggers a new render. A change of the live workloads, ConfigMaps and
+    // Secrets that are read here must not, so use a separate reader.
     const unlogged = reader.fork();
     const readLive: EarlierObject = async (object) => {
       const result = await unlogged.readLive(object);

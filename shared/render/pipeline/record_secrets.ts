@@ -13,9 +13,12 @@ import { decodeSecret, identifySecret } from "./secrets/cluster_values.ts";
 import { recordGeneratedSecrets, type SecretOrigin } from "./secrets/generated_secrets.ts";
 
 /**
- * Returns the Secret keys whose values come from the cluster, and the Secrets with values that the chart has generated.
- * To find them, it renders the chart with placeholders for its `lookup` results. If that fails, it returns an empty
- * record, and `listGeneratedSecrets` has to estimate which Secrets have generated values.
+ * Returns two lists:
+ * - `clusterValues` has the Secret keys that hold a `lookup` result, or a generated value that upgrades keep.
+ * - `generatedSecrets` has the Secrets that hold a `lookup` result or any generated value.
+ *
+ * To find the `lookup` results, it renders the chart with placeholders for them. If that render fails, it returns
+ * neither list, and Convoy later has to estimate which Secrets hold generated values.
  */
 export async function recordSecrets(
   job: RenderJob,

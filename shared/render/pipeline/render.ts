@@ -87,7 +87,10 @@ interface ReleaseTools extends RenderTools {
    * @default "All"
    */
   keeps?: KeptValues | undefined;
-  /** Reproduces `helm.keepGenerated` of version 0.1.0, which took whole fields and checksums from the last Render. */
+  /**
+   * Returns the objects of the last Render. Set it to reproduce `helm.keepGenerated` of Convoy 0.1.0, which copied each
+   * generated field and checksum unchanged from those objects.
+   */
   previous?: () => Promise<readonly Unstructured[] | undefined>;
 }
 

@@ -146,8 +146,8 @@ export async function keepLookupChecksums(
 }
 
 /**
- * Returns the live object for each manifest, with its `metadata` replaced by the manifest's. Returns an empty list
- * unless Convoy or Helm has applied one of the Secrets that the chart reads with `lookup`.
+ * Returns the live object for each manifest, with the manifest's `metadata`. It does so only if Convoy or Helm has
+ * applied one of the Secrets that the chart reads with `lookup`. Otherwise it returns an empty list.
  */
 async function readInherited(
   manifests: readonly Unstructured[],
@@ -157,7 +157,8 @@ async function readInherited(
 ): Promise<Unstructured[]> {
   const secrets = await mapLimit(manifests.filter(isLookedUp), (secret) => tryReadLive(reader, secret));
   if (!secrets.some((live) => live && (isByHelm || wasApplied(live)))) return [];
-  // Keep these reads out of the reader's `log`, because a change of a workload's status must not trigger a new render.
+  // A change of an object in the reader's `log` triggers a new render. A change of a workload's status must not, so use
+  // a separate reader.
   const unlogged = reader.fork();
   const found = await mapLimit(manifests, async (manifest) => {
     const live = await tryReadLive(unlogged, manifest);

@@ -14,8 +14,8 @@ import { listFolded, listFoldedInCharts, reprintFolded, trimBreak } from "./kust
 import { KUSTOMIZATION_NAMES } from "./kustomize/kustomization_file.ts";
 
 /**
- * Alters the line breaks of folded scalars as Argo CD or Flux would, if the Release was converted from that tool. A
- * scalar is recognized by its text in the source files, so one that a JSON patch has already altered is left alone.
+ * If the Release was converted from Argo CD or Flux, alters the line breaks of folded scalars as that tool would. It
+ * recognizes a scalar by comparing its text with the source files. So it skips a scalar that a JSON patch has changed.
  */
 export function reprintObjects(
   job: RenderJob,

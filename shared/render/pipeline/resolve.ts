@@ -113,9 +113,9 @@ class Resolver {
   }
 
   /**
-   * Renders the chart with the Helm revision number and the random values that Helm, Argo CD or Flux has deployed. This
-   * is for a Release that only observes that tool's application, or is starting to deploy it. Returns undefined if the
-   * tool has not deployed the chart, or if this Release has deployed it more recently.
+   * Renders the chart with the revision number and the random values of an existing installation by Helm, Argo CD or
+   * Flux. This applies only while the Release observes that installation or takes it over. Returns undefined if there
+   * is no such installation, or if this Release has deployed the chart since.
    */
   async #resolveDeployedByTool(next: number): Promise<ResolvedRender | undefined> {
     const { job, active, context: { release: { spec } } } = this;
@@ -189,8 +189,8 @@ class Resolver {
     const { active } = this;
     if (!active) return undefined;
     if (await this.#wouldUndoRotation(active)) {
-      // A Secret was changed on the cluster, so the chart must be rendered again. If its inputs are the same, keep all
-      // other generated values, such as certificates, so that nothing else changes.
+      // A Secret was changed on the cluster, so the chart must be rendered again. If the chart's inputs have not
+      // changed since the active Render, keep all other generated values, such as certificates.
       this.#repeatsLookups = this.#isSameJob(active);
       if (this.#repeatsLookups) this.#renderer.clear();
       return undefined;
@@ -215,9 +215,9 @@ class Resolver {
   }
 
   /**
-   * Whether `rendered` differs from the Release's current manifests only in generated values that an upgrade would
-   * renew, such as certificates. Returns false if the chart version or the Helm values have changed, because such a
-   * change must cause an upgrade, as it does in Flux.
+   * Whether `rendered` would only renew generated values, such as certificates, and otherwise equals the Release's
+   * current manifests. Returns false if the chart version or the Helm values have changed. Such a change must cause an
+   * upgrade, as it does in Flux.
    */
   async #onlyRenews(rendered: RenderedRelease, active: ActiveRender): Promise<boolean> {
     const { job } = this;
@@ -226,8 +226,9 @@ class Resolver {
     if (rendered.isDeterministic || source?.keeps !== "Secrets") return false;
     if (chart && chart.version !== readChartVersion(job)?.version) return false;
     if (active.valuesDigest && active.valuesDigest !== digestValues(rendered)) return false;
-    // First compare the digests of renders without cluster access, which detects most real changes and saves the extra
-    // render below. It costs nothing, because that digest is needed anyway to store the new manifests.
+    // First compare the old and the new `offline` digest, a hash of the chart as rendered without cluster access. That
+    // detects most real changes, and avoids the extra render below. The new digest costs nothing, because it is needed
+    // anyway to store the new manifests.
     if (job.type === "Helm" && inputs?.offline && inputs.offline !== hash(await this.#renderer.renderOffline(job))) {
       return false;
     }
@@ -338,10 +339,13 @@ class Resolver {
   }
 
   /**
-   * Finds a stored Render (snapshot of manifests) to reuse, so that its random values are deployed instead of new ones.
-   * The candidates are the newest Render, which `convoy pin` may have replaced with an older one, and the pending
-   * Render in `status.next`. If the chart reads from the cluster, a candidate may be stale. It is then reused only if
-   * it has the same objects as `rendered`, or the same values in the Secret keys that upgrades keep.
+   * Finds a stored Render to reuse, so that its random values are deployed instead of new ones. There are two
+   * candidates:
+   * - The newest Render. It may not be the deployed one, because `convoy pin` can deploy an older Render.
+   * - The pending Render in `status.next`.
+   *
+   * If the chart reads from the cluster, a candidate may be stale. Then either all its objects must equal those in
+   * `rendered`, or it must have the same inputs and the same kept Secret values, such as passwords, as `rendered`.
    */
   async #findStored(
     rendered: RenderedRelease,
@@ -358,8 +362,8 @@ class Resolver {
     for (const candidate of candidates) {
       const stored = candidate && await this.context.load(candidate.renderRef);
       if (!candidate || !stored) continue;
-      // If the Release has had `observeOnly`, skip stored manifests whose digests of ConfigMap and Secret data differ.
-      // Manifests rendered in that mode lack the annotations that restart workloads once Convoy starts to deploy.
+      // If the Release has had `observeOnly`, skip a candidate whose ConfigMap and Secret digests differ from those in
+      // `rendered`. A Render from that mode lacks the digest annotations, which Convoy needs to restart workloads.
       if (this.#status.observedSince && !haveSameDigests(rendered.objects, stored.objects)) continue;
       const isSameJob = stored.inputs === this.#renderer.atRevision(candidate.rollout).digest;
       const isUsable = isSameJob && (!rendered.dependsOnTarget || this.#keepsSameValues(rendered, stored));
@@ -371,8 +375,9 @@ class Resolver {
   }
 
   /**
-   * Whether the stored manifests and the new render agree on every Secret key whose value was copied from an earlier
-   * deployment. With the same inputs, they then differ at most in secrets that are generated for the first time.
+   * Whether `stored` has every Secret value that the new render has copied from an earlier deployment. If so, and if
+   * both renders had equal inputs, their Secrets differ only in newly generated values. Returns false if the chart
+   * calls `lookup`, or if the render does not limit the kept values to Secrets.
    */
   #keepsSameValues({ objects, outputs, keptKeys }: RenderedRelease, stored: RenderContent): boolean {
     if (this.#selectEarlierSource()?.keeps !== "Secrets" || outputs.some(({ lookups }) => lookups.length > 0)) {
@@ -384,15 +389,16 @@ class Resolver {
   }
 
   /**
-   * Wraps `find`, which returns the earlier version of an object. For a Secret, the wrapper also supplies the generated
-   * values, such as passwords, that a commit has since replaced or removed, with their key or with the whole Secret.
+   * Wraps `find`, which returns the earlier version of an object. For a Secret, the wrapper also supplies lost
+   * generated values, such as passwords. A value is lost if a commit has replaced it, removed its key or removed the
+   * whole Secret.
    * @param rows the stored Renders (snapshots of manifests) to search for such values
    */
   #withLastValues(find: EarlierObject, keeps: KeptValues, rows = this.#status.renders ?? []): GeneratedSource {
     const sources = { ...this.context, rows };
-    // Restore a replaced value only if `keeps` is no more than what every upgrade of this Release keeps. Stored
-    // manifests do not record whether a user replaced a value or an upgrade renewed it, as with a certificate. A render
-    // that keeps more than usual could therefore undo a renewal.
+    // Stored manifests do not record whether a user replaced a value or an upgrade renewed it. Restoring a replaced
+    // value could therefore undo the renewal of a certificate. So restore such values only if this render renews
+    // certificates anyway (`Secrets`), or if the Release never renews them (`keepGenerated`).
     const keepsAsUsual = keeps === "Secrets" || this.job.settings.helm?.keepGenerated;
     const earlier: EarlierObject = async (object) => {
       const found = await find(object);

@@ -40,7 +40,8 @@ export interface RenderTools {
   findLastValues?: ((secret: Unstructured) => Promise<ReadonlyMap<string, string>>) | undefined;
   /**
    * Returns the generated values, in base64, that an unsuccessful rollout has overwritten in the live Secret with
-   * values from the chart's inputs. A `lookup` returns the generated values instead of the live ones.
+   * values from the chart's inputs. When the chart calls `lookup` for that Secret, Convoy gives it these values instead
+   * of the live ones.
    */
   findReplacedValues?: ((secret: Unstructured) => Promise<ReadonlyMap<string, unknown>>) | undefined;
 }
@@ -107,9 +108,11 @@ async function withReplacedValues(
 }
 
 /**
- * Adds to each Secret in the `lookup` responses the generated keys that it once had, because some charts reject an
- * upgrade if they cannot read their old password. Call it only after the chart has failed without those keys. Calling
- * it always would break charts that create a Secret only if the lookup finds none.
+ * Adds removed generated keys back to the Secrets in the `lookup` responses. Some charts reject an upgrade if they
+ * cannot read their old password.
+ *
+ * Call this only after the chart has failed without those keys. Otherwise it would break charts that create a Secret
+ * only if the lookup finds none.
  *
  * @returns whether a response has changed
  */

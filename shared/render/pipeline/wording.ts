@@ -1,4 +1,8 @@
-/** Separates Convoy's own text in a message from the text of files, values and engines, which may need redaction. @module */
+/**
+ * Separates Convoy's own text in a message from the text of files, values and engines, which may need redaction.
+ *
+ * @module
+ */
 
 /**
  * The parts of a message. Those at even indexes are Convoy's own text. Those at odd indexes are foreign text, which

@@ -52,7 +52,7 @@ export class ShardCaches implements Shard, InformerFactory {
   #allTargets: Targets | undefined;
 
   /**
-   * @param shared provides the informers of the resources that are not divided among shards, and of all Clusters
+   * @param shared provides the informers that span all shards: those for unsharded resources, and one for all Clusters
    * @param connectAll creates the connections to all Clusters, including those of other shards
    */
   constructor(

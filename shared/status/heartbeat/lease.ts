@@ -6,8 +6,8 @@ import type { Lease } from "../../kube/controller/mod.ts";
 export const LOOPS = ["drift", "health"] as const;
 export type LoopName = typeof LOOPS[number];
 /**
- * The names of all heartbeats. The Release controller sends `release`, which is taken as a sign that the whole
- * controller manager is running. Only the API server monitors `release`.
+ * The names of all heartbeats. The Release controller sends `release`. Only the API server monitors that heartbeat, and
+ * takes it as a sign that the whole controller manager is running.
  */
 export const HEARTBEATS = [...LOOPS, "release"] as const;
 export type HeartbeatName = typeof HEARTBEATS[number];

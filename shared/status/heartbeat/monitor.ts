@@ -30,8 +30,8 @@ const FAST_POLLS = 30;
 /** After a failover, the previous holder's results count for this long after its last heartbeat. */
 const FAILOVER_MS = 50_000;
 /**
- * After this long without a heartbeat from an observer that handles all Clusters, the monitor also reads the Leases of
- * observers that each handle only some (shards).
+ * If the unsharded observer sends no heartbeat for this long, the monitor also reads the Leases of sharded observers. A
+ * sharded observer is a replica that handles only some of the Clusters.
  */
 const FALLBACK_MS = STALE_MS / 3;
 /** A confirmation that was not collected within this time must be requested again. */

@@ -27,8 +27,8 @@ interface Context {
   inventory: ReleaseInventory;
   entries: readonly CheckedEntry[];
   /**
-   * The entries that get the drift state `Unknown`, instead of losing their drift result, although the drift loop no
-   * longer checks their objects.
+   * Objects that a commit has removed from the manifests, but that Argo CD or Flux may not have pruned yet. They keep a
+   * drift result with the state `Unknown`, which lets the drift loop find them again.
    */
   kept?: readonly EntryKey[];
 }

@@ -28,7 +28,7 @@ export type ConditionResult = Pick<Condition, "status" | "reason" | "message"> &
   awaitsApply?: boolean;
 };
 
-/** What the drift loop also records about an observe-only Release. */
+/** Status fields that the drift loop writes together with `InSync` for an observe-only Release. */
 interface Observations {
   rejection?: ReleaseStatus["rejection"];
   observed?: ObservedVersions | undefined;

@@ -1,6 +1,7 @@
 /**
  * The writers of a Release's status, for the Release controller and the observer's loops. Each applies
- * only its own fields with its own field manager, so the loops never overwrite each other. See docs/development/status-ownership.md.
+ * only its own fields with its own field manager, so the loops never overwrite each other.
+ * See docs/development/status-ownership.md.
  *
  * @example Write `InSync`. A write that would change nothing sends no request.
  * ```ts

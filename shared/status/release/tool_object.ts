@@ -1,6 +1,6 @@
 /**
  * The only writer of a Release's `status.toolObject`, which holds the state of the application's Argo CD or Flux
- * object. The drift role calls it.
+ * object. The observer calls it.
  * @module
  */
 import { type Release, RELEASES, type ReleaseStatus } from "../../api/mod.ts";

@@ -25,8 +25,8 @@ export const WRITE_DELAYS_MS = {
   /** The reset of entries that await pruning. Most are pruned, or reset together with other results, within this time. */
   unmonitoredEntries: 30_000,
   /**
-   * How long the first write of `Healthy` or `InSync` may be delayed while the result is `Unknown`, because the first
-   * rollout has no objects yet. The delay starts once the `Applied` condition exists.
+   * The first write of `Healthy` or `InSync`, if the result is `Unknown` because the first rollout has no objects yet.
+   * The delay starts once the `Applied` condition exists.
    */
   firstRollout: 60_000,
 } as const;

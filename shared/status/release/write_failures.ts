@@ -6,14 +6,15 @@ const MIN_ATTEMPTS = 3;
 const MIN_DURATION_MS = 10_000;
 const MAX_MESSAGE_LENGTH = 1_000;
 
-/** Counts the failed reconciles of one loop, by the key of the Release. */
+/** Counts, for each Release, the reconciles that failed because the API server rejected a write. */
 export class WriteFailures {
   readonly #streaks = new Map<string, { since: number; attempts: number }>();
 
   /**
-   * Counts a failed reconcile if its error is a rejected write. Once Convoy's API server has rejected the Release's
-   * writes `MIN_ATTEMPTS` times and for `MIN_DURATION_MS`, it returns a message to show in the Release's status.
+   * Counts a failed reconcile if Convoy's API server has rejected a write.
    * @param now the monotonic time
+   * @returns a message for the Release's status, once there have been `MIN_ATTEMPTS` rejections and the first is at
+   * least `MIN_DURATION_MS` old
    */
   record(key: string, error: unknown, now: number): string | undefined {
     const message = describeRejectedWrite(error);

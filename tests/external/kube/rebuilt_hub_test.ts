@@ -1,6 +1,6 @@
 /**
- * Tests how a new Convoy installation, which replaces one whose data was lost, compares Git with live objects to which
- * a real API server has added defaults.
+ * Tests a new Convoy installation that replaces one whose data was lost. It must compare Git with the live objects,
+ * although a real API server has added defaults to them.
  */
 import assert from "node:assert/strict";
 import { NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";

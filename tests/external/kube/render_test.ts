@@ -175,7 +175,7 @@ Deno.test(
     const lines = ["a", "b c", "  d", "\te", "", "f ", "é", "🙂"];
     const texts = [">", ">-", ">+"].flatMap((style) =>
       lines.flatMap((a) => lines.flatMap((b) => lines.map((c) => [a, b, c])))
-        // go-yaml cannot parse its own output if a text starts with a tab.
+        // Skip texts that start with a tab, because Kustomize's YAML library cannot parse its own output for them.
         .filter((text) => !text.find(Boolean)?.startsWith("\t"))
         .flatMap((text) => [text, ["  first", ...text]])
         .map((text) => `${style}2\n${text.map((line) => line && `    ${line}`).join("\n")}\n`)
@@ -193,7 +193,7 @@ Deno.test(
       "merged.yaml": configMap("merged", []),
       "own.yaml": configMap("own", folded("own")),
       "kustomization.yaml": stringifyJson({ resources: ["all.yaml", "json.yaml", "merged.yaml", "own.yaml"], patches }),
-      // Each text is unique, because Convoy recognizes a scalar by its text.
+      // Make each text unique, because Convoy finds the folded scalars in the rendered output by their text.
       "all.yaml": configMap("all", texts.map((text, i) => text.replace(/[a-f]/, `$&${i}`))),
     };
     for (const [path, text] of Object.entries(files)) await writeFile(join(folder, path), text);

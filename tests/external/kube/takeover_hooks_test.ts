@@ -1,6 +1,6 @@
 /**
  * Tests which hooks run when Convoy starts to deploy an application that is already installed. The cases use the real
- * Helm, and existing hook Jobs to which a real API server has added defaults.
+ * Helm and a real API server, which adds defaults to the existing hook Jobs.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

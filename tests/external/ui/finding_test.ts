@@ -1,4 +1,4 @@
-/** Finds things among 300 applications with long names, as a user who may only view them. */
+/** Tests sorting, filtering and searching of 300 applications with long names, as a user with read-only access. */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { withServer } from "../../support/apiserver/server.ts";

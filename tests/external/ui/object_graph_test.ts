@@ -1,4 +1,6 @@
-/** Tests the graph of a Release's objects in Chromium, against all roles and a simulated cluster. */
+/**
+ * Tests the graph of a Release's objects in Chromium. Convoy runs all its roles, and deploys to a simulated cluster.
+ */
 import assert from "node:assert/strict";
 import { API_VERSION } from "../../../shared/api/mod.ts";
 import { parseYaml, toYaml } from "../../../shared/base/yaml/mod.ts";

@@ -27,7 +27,7 @@ function createFiles(version: number): Record<string, string> {
       140,
       (i) => configMap(toName("settings", i), { ...constant, url: `https://v${version}.example.com/p${i}x` }, NS),
     ),
-    // As in many charts, these leave the namespace to the Release.
+    // These ConfigMaps have no namespace, as in many charts, so they get the Release's target namespace.
     ...repeat(version === 1 ? 12 : 0, (i) => configMap(toName("old", i), {}, NS).replace(`, namespace: ${NS}`, "")),
     ...repeat(version === 2 ? 8 : 0, (i) => configMap(toName("new", i), { a: "b" }, NS)),
   ];
@@ -91,7 +91,7 @@ Deno.test("a plan of 200 objects is searched, filtered, restored from its addres
   await changed.nth(1).waitFor();
   assert.equal(await button("180 changed").getAttribute("aria-pressed"), "true");
 
-  // A phone has no room for two columns.
+  // On a phone, the page falls back to the unified diff, because two columns do not fit.
   await button("Side by side").click();
   await changed.nth(1).waitFor({ state: "detached" });
   await page.setViewportSize({ width: 390, height: 844 });

@@ -17,8 +17,8 @@ import { checkAccessibility, startBrowser } from "../../support/ui/browser.ts";
 import { addTenant } from "../../support/ui/fleet.ts";
 
 /**
- * Maps the type of a condition to `STATUS REASON MESSAGE`, as in `{ Healthy: "False Degraded 1 of 1 object degraded"
- * }`.
+ * Maps the type of a condition to `STATUS REASON MESSAGE`.
+ * Example: `{ Healthy: "False Degraded 1 of 1 object degraded" }`.
  */
 type Conditions = Record<string, string>;
 type Body = { metadata?: object; spec?: object; status?: object };

@@ -1,6 +1,6 @@
 /**
- * Checks in Chromium that the effects which a confirmation dialog announces agree with the output of the CLI's
- * `--dry-run`, and with what then happens on the cluster.
+ * Tests the confirmation dialogs in Chromium. Each dialog announces the effects of an action. They must agree with the
+ * output of the CLI's `--dry-run`, and with what then happens on the cluster.
  */
 import assert from "node:assert/strict";
 import type { Route } from "playwright-core";
@@ -71,8 +71,8 @@ Deno.test("a dialog neither blocks a rollback, nor pretends to cancel it, nor op
   });
   await page.goto(link);
   await page.waitForURL((url) => !url.searchParams.has("action"));
-  // Open the Events tab before asserting that there is no dialog. Loading it takes another request, which gives the
-  // page time to receive the answer to its permission check.
+  // The page could still open the dialog when its permission check returns. Load the Events tab first, to give that
+  // check time to finish.
   await page.getByRole("navigation", { name: "Sections" }).getByRole("link", { name: "Events" }).click();
   await page.getByRole("region", { name: "Events" }).waitFor();
   assert.equal(await dialog.count(), 0);

@@ -287,7 +287,7 @@ Deno.test("the dialog rolls production back while staging is broken", async () =
   });
   await convoy(system, "wait releaseset/shop");
   await convoy(system, `wait releaseset/shop --revision ${await commit("shop:2")}`);
-  // With the default deadline, the rollout would count as running for minutes.
+  // Shorten the progress deadline. With the default, the broken rollout would take minutes to fail.
   const broken = deployment("web", { image: "shop:broken" }).replace("spec:", "spec:\n  progressDeadlineSeconds: 1");
   await system.repository.commit({ "shop/all.yaml": `${namespace()}---\n${broken}` });
   await untilImages(system, { c1: "shop:broken" });

@@ -6,7 +6,10 @@ import { startBrowser } from "../../support/ui/browser.ts";
 
 const TYPES: Record<string, string> = { html: "text/html", js: "text/javascript", css: "text/css" };
 
-/** Questions from public issue trackers and the words of other tools, with the page that answers each. */
+/**
+ * Maps a search query to the page that answers it. The queries come from public issue trackers, or are terms from other
+ * tools.
+ */
 const QUESTIONS = {
   "how do I move an object between Releases": "pruning",
   "How do I enlarge a StatefulSet's volume?": "enlarge-a-volume",

@@ -201,7 +201,7 @@ Deno.test("a version has one name after a rollback, a pause and a manual edit", 
   await step("the applications of a commit can be filtered", async () => {
     await open(`commits/${first}?q=reconciliation`);
     await page.getByRole("status").getByText(/^1 of \d+$/).waitFor();
-    // The revert needed no rollout, so there is no time at which the cluster got it.
+    // The page shows no deployment time, because the revert commit needed no rollout.
     await see(page, /^included in \w{7}\s*$/);
     assert.equal(await page.locator("p", { hasText: "included in" }).locator("time").count(), 0);
     await checkPage("commit-filtered");

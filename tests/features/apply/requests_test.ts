@@ -86,8 +86,8 @@ Deno.test("an updated object costs one request, and an unchanged one none", coun
   await using s = await Scenario.start(true);
   await t.step("install", async () => {
     const requests = await s.commit({ ...maps({ a: "1", b: "1" }), web: deployment("web") });
-    // Convoy does not watch these kinds yet, so it reads each object before applying it. That detects objects that an
-    // earlier Convoy installation deployed before its store was lost.
+    // Convoy does not watch these kinds yet, so it reads each object before applying it. The read shows whether an
+    // earlier Convoy installation has already deployed the object.
     assert.deepEqual(requests, [
       ...["get a", "get b", "get web"],
       ...Array(4).fill("list pods"),

@@ -103,7 +103,7 @@ testParents("an application without an inventory switches only if it is deployed
   const { spec: { source } } = await argo.cluster.get<Application>(APPLICATIONS, { ...KEY, name: "restore" });
   const job = JSON.parse(UNCOMPARED["restore/1/map.yaml"]);
   const jobs = targetResource("batch", "v1", "jobs", "Job");
-  // Argo CD applies each hook with its finalizer, and removes that after the run.
+  // Argo CD adds a finalizer to each hook that it applies, and removes the finalizer after the hook has run.
   const applied = { ...job, metadata: { ...job.metadata, finalizers: ["argocd.argoproj.io/hook-finalizer"] } };
   job.metadata.annotations = {
     ...job.metadata.annotations,

@@ -1,4 +1,4 @@
-/** Who deploys an application during a migration, and what commands and notifications say about it. */
+/** Tests which tool deploys an application during a migration, and how commands and notifications report that. */
 import assert from "node:assert/strict";
 import { type Application, APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
 import {

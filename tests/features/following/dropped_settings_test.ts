@@ -142,8 +142,8 @@ testFollowing("only a Kustomization without a time limit may exceed the timeout"
     ]));
   await root.push({ ...define({ unlimited: { timeout: "5m" } }), ...deploy("app:1") });
   await root.recordSwitched(...names.map((name) => `Kustomization flux-system/${name}`));
-  // Remove the timeout, so that the existing Release gets `convertedFrom.noTimeout`, as it would after an upgrade of
-  // Convoy. That must start no rollout.
+  // Remove the timeout of the Kustomization `unlimited`. Its Release then gets `convertedFrom.noTimeout`, and that
+  // change must not start a rollout.
   await root.push(define({}));
   const { spec, status } = await root.get("unlimited.c1");
   assert.deepEqual([spec.convertedFrom!.noTimeout, status!.history!.length], [true, 1]);

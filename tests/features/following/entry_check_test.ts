@@ -1,7 +1,10 @@
 /**
- * An *entry point* is the Application or Kustomization that a user applies by hand to start Argo CD or Flux. Its values
- * may be secret, so the root Release converts the repository to Releases with placeholders instead. These tests cover
- * the check that compares that conversion with one that uses the real values.
+ * Tests that Convoy detects a template that transforms a value of an *entry point*, for example by hashing it. An entry
+ * point is the Application or Kustomization that a user applies by hand to start Argo CD or Flux.
+ *
+ * Its values may be secret, so Convoy converts the repository to Releases with placeholders instead of them. Such a
+ * template then hashes the placeholder, and gets a wrong result. To detect that, Convoy converts the repository again
+ * with the real values, and compares the two results.
  */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

@@ -1,6 +1,6 @@
 /**
- * After `convoy switch` has moved an application to Convoy, Convoy writes a field that the application's ignore rules
- * name only when a commit changes that field.
+ * An application's ignore rules can name a field, such as the replica count. After `convoy switch` has moved the
+ * application to Convoy, Convoy writes such a field only when a commit changes it.
  */
 import assert from "node:assert/strict";
 import { formatPlanText } from "../../../shared/api/plan/mod.ts";
@@ -127,8 +127,8 @@ testFollowing(
     await root.push(web(4, "app:3"));
     assert.equal(await read(root), "8 app:3");
 
-    // Switch back to Argo CD. The change to 5 replicas is then Argo CD's to deploy, so Convoy must not apply it after
-    // the next switch.
+    // Switch back to Argo CD, and commit a change to 5 replicas. Argo CD is responsible for that change, so Convoy must
+    // not apply it after the next switch.
     await root.recordSwitched();
     await root.push(web(5, "app:3"));
     await setStopped(false);

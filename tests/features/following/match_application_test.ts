@@ -12,7 +12,7 @@ import { application, documents, REPO_URL } from "../../support/import/argocd.ts
 import { kustomization } from "../../support/import/flux_repository.ts";
 
 const ARGO = "argocd-controller";
-/** `fsGroup` is a field of the Pod's security context, so it is unknown in a container's. */
+/** A container's security context with an unknown field. Only a Pod's security context has `fsGroup`. */
 const UNKNOWN = { securityContext: { fsGroup: 1 } };
 const DROPPED = { securityContext: {} };
 

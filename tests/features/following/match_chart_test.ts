@@ -27,9 +27,9 @@ const RELEASE = "cart.default.c1";
 const CHART = "{apiVersion: v2, name: app, version: 1.0.0}";
 const namespace = "default";
 
-/** Takes the place of helm-controller, without hooks. */
+/** Simulates Flux's helm-controller. It runs no Helm hooks. */
 class Helm {
-  /** Added to each object on the cluster. */
+  /** The annotations that `upgrade` adds to each object that it deploys. */
   annotations: Record<string, string> = {};
   #revision = 0;
   #objects: Unstructured[] = [];
@@ -314,7 +314,8 @@ testChart("an install's checksum and a final line break are kept as Helm wrote t
   assert.match(plan, /generates again any random value that the chart does not look up\./);
   assert.match(plan, /can restart Pods that still have the install's checksum of Secret default\/cart\./);
 
-  // A missing final line break is tolerated only in the manifest's last value, `last`. In `first`, it is drift.
+  // Convoy tolerates a missing final line break only in the ConfigMap key `last`, which ends the manifest. If the key
+  // `first` loses its line break, Convoy reports drift.
   await tool.root.recordSwitched();
   await helm.upgrade("2", (manifest) => manifest.replaceAll(": |", ": |-"));
   await tool.fleet.run(10);

@@ -1,6 +1,6 @@
 /**
- * Tests how Argo CD and Flux settings that affect the comparison with the cluster are converted to a Release, and which
- * of those settings the Release keeps after the application is switched to Convoy.
+ * Some Argo CD and Flux settings affect how Convoy compares an application with the cluster. Tests how Convoy converts
+ * these settings to a Release, and which of them the Release keeps after `convoy switch`.
  */
 import assert from "node:assert/strict";
 import type { ConvertSettings, ReleaseSpec } from "../../../shared/api/mod.ts";

@@ -25,7 +25,7 @@ const CRDS = targetResource(
   false,
 );
 const ROUTES = targetResource("example.com", "v1", "routes", "Route");
-/** Like the Gateway API, this custom kind has a group that looks built in. */
+/** A custom kind whose API group ends in `.k8s.io`, as in the Gateway API. Convoy must not treat it as built in. */
 const LINKS = targetResource("example.networking.k8s.io", "v1", "links", "Link");
 
 function definition({ group, plural, kind }: Resource, fields: object = {}): Unstructured {
@@ -178,14 +178,14 @@ Deno.test("an estimate matches a chart's empty values, and the last line break t
 });
 
 /**
- * Makes Convoy observe the Argo CD Application `cart`. Until `grant` is called, the cluster denies dry-run patches of
- * the application's ConfigMap.
+ * Makes Convoy follow the Argo CD Application `cart` without deploying it. Until `grant` is called, the cluster denies
+ * dry-run patches of the application's ConfigMap.
  */
 async function followWithoutPatch(stack: AsyncDisposableStack): Promise<{ argo: SimulatedParents; grant(): void }> {
   let isDenied = true;
   const path = /\/configmaps\/cart\?.*dryRun/;
   const fleet = await startFleet(stack, ["c1"], { tamper: denyPatches(path, () => isDenied) });
-  // Deny the same requests of the CLI, which has its own connection to the cluster.
+  // The CLI has its own connection to the cluster, so deny its dry-run patches too.
   stack.use(patch(Http1Agent.prototype, "request", (send) =>
     function (this: Http1Agent, request, ...rest) {
       if (isDenied && path.test(request.path)) {

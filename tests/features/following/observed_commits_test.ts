@@ -67,8 +67,8 @@ testObserved(
     const carried = await addUnrecordedCommits(limited, before, await readSources(limited, before), { signal });
     assert.ok(carried.status!.next!.revision.endsWith(commit));
     assert.equal((await read()).metadata.resourceVersion, before.metadata.resourceVersion);
-    // `web` is still waiting for Argo CD or Flux to deploy its change, so its status shows each new commit at once. The
-    // unaffected `db` may show it later.
+    // The status of `web` shows each new commit at once, because `web` still waits for Argo CD or Flux to deploy a
+    // change. `db` has no pending change, so its status may show the commit with a delay.
     const later = await fleet.commit(notes("2"));
     const compared = new RegExp(`Compared with: .*${later.slice(0, 7)}`);
     await fleet.run(6);

@@ -1,6 +1,6 @@
 /**
- * Tests which chart and images Convoy reports for an application that Argo CD or Flux deploys, and what the root
- * Release keeps of an application that it can no longer convert to a Release.
+ * Tests which chart and images Convoy reports for an application that Argo CD or Flux deploys. Also tests what the root
+ * Release keeps when an application can no longer be converted to a Release.
  */
 import assert from "node:assert/strict";
 import { API_VERSION, CONFIG_MAPS, NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";
@@ -105,7 +105,8 @@ testDeployed(
     await until(tool, "status default/pay", /^Images: .* -> example.com\/web:\[redacted\] /m);
     await sync("earlier-secret");
     await until(tool, "status default/pay", /^Images: +example.com\/web:\[redacted\]/m);
-    // The running tag came from a Secret, so it stays redacted even when the desired tag, `3`, is public.
+    // The tag of the running image came from a Secret. The status must still redact it after a commit sets the new tag
+    // `3` in Git.
     await tool.root.push({
       "pay/release.yaml": fluxChart("pay", "3", { valuesFrom: [{ kind: "Secret", name: "values" }] }),
     });
@@ -197,8 +198,8 @@ testDeployed(
       { ...extra, name: "left" },
       { ...extra, name: "hook", hook: true },
       { ...extra, name: "wanted", requiresPruning: undefined },
-      // Argo CD wants to prune this Deployment only because it has not fetched the commit that adds the Deployment
-      // again. Convoy must not report it.
+      // Convoy must not report this Deployment as unpruned, because Git has it again. Argo CD still wants to prune it,
+      // since Argo CD has not fetched that commit yet.
       { ...extra, group: "apps", kind: "Deployment", name: "cart" },
     );
     await tool.until("cart.c1", "InSync", /^Unpruned: .*still on the cluster: ConfigMap default\/left$/);

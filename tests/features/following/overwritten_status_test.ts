@@ -67,8 +67,8 @@ testParents("the way back does not rely on a comparison from before the switch",
 });
 
 /**
- * Simulates a sync of the app of apps that has read the Application `cart` while `convoy switch` had it stopped. A few
- * seconds after automated sync of `cart` is turned on again, the sync writes the stopped spec back.
+ * Simulates a slow sync of the app of apps. The sync reads the Application `cart` while `convoy switch` has stopped it.
+ * A few seconds after `cart` gets automated sync back, the slow sync restores the stopped spec.
  */
 async function copyStop(argo: SimulatedParents): Promise<void> {
   const { destination } = (await readCart(argo)).spec;

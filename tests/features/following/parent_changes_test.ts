@@ -1,5 +1,5 @@
 /**
- * Checks what a plan predicts when a commit removes or moves an application, or the Application that applies it. The
+ * Checks what a plan predicts when a commit removes or moves an Argo CD Application or its parent. In these tests, the
  * applications were switched to Convoy or belong to ReleaseSets.
  */
 import assert from "node:assert/strict";
@@ -110,8 +110,8 @@ testChanges("Convoy deletes exactly the switched applications that the plan list
     ...parent("starting"),
     ...parent("stopping", FINALIZED, MANUAL),
   };
-  // The `prune` settings and finalizers from before the commit decide what is deleted. If a parent Application did not
-  // prune, a child that is removed from its folder stays.
+  // The `prune` settings and finalizers from before the commit decide what is deleted. For example, if a parent
+  // Application had pruning turned off, its removed child stays on the cluster.
   const deleted = ["removed", "set-removed", "stays-gone", "stops-pruning"];
   const plan = await fleet.plan(change);
   assert.deepEqual(listDeleted(plan), deleted);

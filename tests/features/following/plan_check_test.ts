@@ -16,7 +16,7 @@ const child = (name: string, source: object = {}): string => documents(applicati
 const plugin = { name: "kustomize-helm" };
 const CHART = "{apiVersion: v2, name: app, version: 1.0.0}";
 
-/** `web` is an overlay of `base` that needs a plugin, and `api` has plain manifests. */
+/** The Application `web` needs a plugin, and is an overlay of `base`. The Application `api` has plain manifests. */
 const WITH_PLUGIN: Followed = {
   tool: "ArgoCD",
   url: REPO_URL,
@@ -68,8 +68,8 @@ testFollowing("a change of an unconvertible application passes only once it is e
   await exclude(root, "argocd/web", "api", "next");
   assert.match(await check(root, EDITED_BASE, "PassedWithNotes"), /web.*\n.*excluded from the check/);
   await check(root, { "root/next.yaml": child("next", { plugin }) }, "PassedWithNotes");
-  // `api` is excluded from the check, but can be rendered. The plan therefore still shows its diff, and still fails if
-  // the change breaks it.
+  // `excludeFromCheck` lists `api`, but Convoy can render `api`. The plan therefore still shows its diff, and still
+  // fails if the change breaks it.
   assert.match(await check(root, { "api/a.yaml": configMap("api", { a: "2" }, "default") }, "Passed"), /^\+ +a:/m);
   await check(root, { "api/a.yaml": "a: [" }, "Failed");
   await check(root, { "root/api.yaml": child("api", { plugin }) }, "Failed");

@@ -83,7 +83,8 @@ testFollowing(
     assert.match(timeout, /^1 application changes[^]*^\+ +timeout: 7m/m);
     assert.doesNotMatch(timeout, /without a diff/);
 
-    // The Kustomization `pay` waits for everything that `cart` applies, but the plan must not list it as changed.
+    // Add a HelmRelease to the Kustomization `cart`. The plan must not list `pay` as changed, although `pay` depends on
+    // `cart` and so must now wait for that HelmRelease too.
     const added = await plan({ "cart/db.yaml": fluxChart("db", "1") });
     assert.match(
       added,
@@ -297,7 +298,8 @@ Deno.test("a dependency whose host is down holds the check, and a new one must b
   await push(charts.url);
   assert.match(await plan({ "README.md": "Text" }), /^No changes/);
   assert.match(await plan(tag), /^Incomplete[^]*503.*--exclude NAME/);
-  // The base branch now has a chart dependency at a URL for which there is no HelmRegistry.
+  // On the base branch, point the chart dependency to a URL that no HelmRegistry covers. The plan must not contact that
+  // URL.
   await push(other.url);
   assert.match(await plan(tag), /^Incomplete: 1 broken application[^]*public HTTPS/);
   assert.deepEqual(other.authorizations, []);

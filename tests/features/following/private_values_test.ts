@@ -1,6 +1,6 @@
 /**
- * Values that exist only on the cluster reach a Deployment's environment, but never appear in a plan that changes its
- * image.
+ * Some values exist only on the cluster, and not in Git. Checks that they reach a Deployment's environment variables,
+ * but never appear in a plan, for example one that changes the Deployment's image.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -41,7 +41,10 @@ const ENTRY_VALUES = { namespace: NS, name: "prod-entry-values" };
 const MOVED = "convoy.kumodo.io/entry-values-moved";
 const FLUX = { namespace: "flux-system", name: "flux-system" };
 
-/** In a diff of the image, the last variables of `env` appear as context lines. */
+/**
+ * The spec of a Deployment with these variables. A diff that changes the image shows the last variables as context
+ * lines, so it could leak their values.
+ */
 function deploymentSpec(env: Record<string, string>, tag = "one"): JsonObject {
   const variables = Object.entries(env).map(([name, value]) => ({ name, value }));
   const labels = { app: "web" };
@@ -54,8 +57,8 @@ function manifest(env: Record<string, string>, tag?: string, metadata: object = 
 }
 
 /**
- * Deploys an Argo CD app of apps whose chart passes the template text `value` on to its child's chart. `deployed` is
- * the resulting value on the cluster. Returns the parent's template.
+ * Deploys an Argo CD app of apps, and returns the parent chart's template. That template passes the Helm expression
+ * `value` to the child's chart. `deployed` is what the expression has evaluated to in the live Deployment.
  */
 async function deployArgoCd(
   t: Tool,
@@ -199,7 +202,7 @@ Deno.test("the values of an applied root stay in its spec, and reach no child, p
   await apply("hunter-2", "False");
   await t.convoy(`diff ${child}`, 1);
   for (const command of ["status prod", `status ${child}`, "events prod", `events ${child}`]) await t.convoy(command);
-  // Not even an earlier Render of the root Release contains a private value.
+  // The rendered manifests of the root Release's previous rollout must not reveal a private value either.
   const { status } = await client.get<Release>(RELEASES, ROOT);
   assert.equal(status!.history!.length, 2);
   await t.convoy(`diff prod --from ${status!.history![0]!.renderRef}`, 1);
@@ -308,8 +311,8 @@ async function merge(t: Tool, files: Record<string, string>, code = 0): Promise<
 }
 
 /**
- * Returns a parent's template with one Application for each entry. Each Application gets the entry's value, and is
- * rendered only if the entry's condition holds.
+ * Returns a parent chart's template with one Application for each key of `entries`. Each Application passes `value` to
+ * its chart as a Helm value, and is rendered only if `condition` holds.
  */
 function applications(t: Tool, entries: Record<string, [value: string, condition?: string]>): Record<string, string> {
   const documents = Object.entries(entries).map(([name, [value, condition = "true"]]) =>
@@ -387,8 +390,8 @@ Deno.test("a commit that compares a hidden value with its text deploys as under 
   });
   const plan = await t.plan(files, "markdown", 2);
   assert.match(plan, /may compute with a value of the entry point/);
-  // The plan lists `debug`, although the real value of `env` disables it. Otherwise a pull request could test a guess
-  // of a private value by writing a condition like `isProduction`.
+  // The plan lists the Application `debug`, although the real value of `env` disables it. If plans used the real value,
+  // a pull request could guess that value with a condition like `isProduction`, and read the answer from the plan.
   assert.match(plan, /debug on prod/);
 
   assert.deepEqual(await merge(t, files), {});
@@ -520,8 +523,8 @@ Deno.test("the variables of a ConfigMap that Git lacks are hidden, except in nam
   assert.match(plan, /team-blue[^]*value: canary blue 3 placeholder\w+\n- +image: web:one\n\+ +image: web:two/);
   assert.doesNotMatch(plan, /not checked/i);
 
-  // A change that takes substrings or the length of a private value must not learn them from the plan. That also holds
-  // if the change adds a ConfigMap to Git that has the same name as the cluster's private one, `vars`.
+  // The plan must not reveal substrings or the length of a private value, even if the change asks for them. That also
+  // holds if the change adds a ConfigMap `vars` to Git, which is the name of the cluster's private ConfigMap.
   const pieces = web("two", { annotations: { a: "${DB:32:1} ${DB:33:1} ${DB:34:1}", b: "x${#DB}" } });
   const inBoth = {
     "prod/other.yaml": JSON.stringify({
@@ -691,7 +694,7 @@ Deno.test("an application with a private value is switched in 0.5.0, and then up
   await t.bootstrap("argocd");
   await restoreInlineValues(t, "web.prod");
 
-  /** Runs a command while an imitation of Argo CD answers its requests for a refresh. */
+  /** Runs a `convoy` command. While it runs, simulates Argo CD by marking each refresh that it requests as done. */
   async function run(line: string): Promise<void> {
     let isDone = false;
     const refresh = async (): Promise<boolean> => {

@@ -29,10 +29,10 @@ testObserved("a difference blames the conversion only once the tool and its pare
   const [commit] = await shop.push(content("web", "2"));
   const differs = `\\. The cluster differs from commit ${commit!.slice(0, 7)}`;
   const behind = new RegExp(`${differs}, which Argo CD has yet to deploy$`);
-  // The Application cannot be read.
+  // The Application `web` does not exist yet, so the message cannot say that Argo CD is behind.
   assert.match(await report("apps", "0".repeat(40)), new RegExp(`${differs}$`));
   assert.match(await report("web", "0".repeat(40)), behind);
-  // The commit is deployed, so the difference has another cause.
+  // Argo CD has synced the commit successfully, so the message must not say that Argo CD is behind.
   const operationState = { phase: "Succeeded", syncResult: { revision: commit } };
   assert.match(await report("web", undefined, { operationState }), new RegExp(`${differs}$`));
   assert.match(await report("web", commit), behind);

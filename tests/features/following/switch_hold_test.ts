@@ -30,8 +30,8 @@ testParents("an Application that is held on the cluster is not switched", app("c
   await argo.patchApplication("cart", setAutomated({ prune: false }));
   assert.match(await argo.run("switch cart.c1 --dry-run"), /has prune off on the cluster but on in Git/);
 
-  // If an interrupted `convoy switch` has partly or fully stopped the Application, the next one does not mistake that
-  // for a user's edit.
+  // An interrupted `convoy switch` can leave the Application partly or fully stopped. The next `convoy switch` must not
+  // mistake that for a user's edit.
   for (const writes of [1, 2]) await argo.execute("switch cart.c1 --yes --timeout 5", writes);
   await argo.run("switch cart.c1 --yes");
   await argo.push(app("cart", "3"));

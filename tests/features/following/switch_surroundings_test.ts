@@ -162,8 +162,8 @@ testFollowing("Flux never evaluates a readyExpr on a stopped object", FLUX_REPOS
   assert.match(await root.fleet.output("status pay.default.c1"), cause);
   await cluster.switch("cart --back");
   assert.equal(await readError(), undefined);
-  // `pay` depends on `cart`. When both are switched together, the switch of `cart` may be recorded first. That must not
-  // give `pay` a conversion error.
+  // `pay` depends on `cart`. When both are switched together, the root Release may list `cart` as switched before
+  // `pay`. That must not give `pay` a conversion error.
   await root.recordSwitched("HelmRelease default/cart");
   assert.equal(await readError(), undefined);
   assert.match(await root.fleet.output("status pay.default.c1"), cause);

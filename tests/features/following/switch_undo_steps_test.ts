@@ -91,8 +91,8 @@ testFollowing("a failed switch restores Ready and only its own prune protections
     return objects.map(({ metadata }) => metadata.annotations?.[PRUNE] ?? "-").join();
   };
   /**
-   * Runs `convoy switch`, and answers its reconcile requests as Flux does. With `fails`, Convoy's API becomes
-   * unreachable once the command has protected the ConfigMap `shared` from pruning.
+   * Runs `convoy switch`, and answers its reconcile requests as Flux does. If `fails` is true, requests for Releases
+   * fail once the command has protected the ConfigMap `shared` from pruning.
    */
   const run = async (args: string, fails: boolean): Promise<string> => {
     const [name = "", ...flags] = args.split(" ");
@@ -140,7 +140,7 @@ testFollowing("a failed switch restores Ready and only its own prune protections
   await assertUndone("cart");
   assert.equal(await readProtections(), "disabled,disabled");
 
-  // `switch --back` fails after it has resumed the object, because Flux never reports that it has applied its source.
+  // `switch --back` resumes the Kustomization `pay`, and then fails, because Flux never reports a successful apply.
   await installKind(client, FLUX_SOURCES, { status: {} });
   await create(client, FLUX_SOURCES, { namespace, name: "git" });
   await create(client, KUSTOMIZATIONS, { namespace, name: "apps" }, { spec: { suspend: true } });

@@ -1,6 +1,6 @@
 /**
- * Checks what a failed `convoy switch` undoes, and whether it then says that Convoy, Argo CD, Flux or none of them
- * deploys the application.
+ * Checks what a failed `convoy switch` undoes. Also checks what the command then says about who deploys the
+ * application: Convoy, Argo CD, Flux or nobody.
  */
 import assert from "node:assert/strict";
 import process from "node:process";
@@ -30,7 +30,7 @@ async function readSettings(argo: SimulatedParents, name = "cart"): Promise<obje
   return { annotations, finalizers, spec };
 }
 
-/** Fails the matching requests of the command. The server has carried them out if `arrives` is set. */
+/** Fails the command's matching requests. With `arrives`, the server executes them, and only the response is lost. */
 function breakRequests(matches: (request: string) => boolean, arrives = false): Disposable {
   return patch(Http1Agent.prototype, "request", (send) =>
     async function (this: Http1Agent, request, ...rest) {
@@ -109,7 +109,8 @@ testParents("the edits of another run stay", FILES, async (argo) => {
   assert.match(await argo.run("switch cart.c1 --yes --timeout 5", 1), /Neither Argo CD nor Convoy deploys/);
   assert.deepEqual(readRecord(await read(argo)), { releases: ["default/cart.c1"], restore });
 
-  // While the command waits, simulate a second `convoy switch` that overwrites the annotation `SWITCH_RECORD` on `pay`.
+  // While the command waits, simulate a second `convoy switch` that overwrites the `SWITCH_RECORD` annotation on `pay`.
+  // The first command must then leave `pay` stopped.
   argo.stuck.add("pay");
   argo.onTick = async () => {
     const record = readRecord(await read(argo, "pay"));
@@ -175,8 +176,8 @@ testParents("a Render that a commit replaces just before the command reads it fa
   let reads = 0;
   using _ = patch(Http1Agent.prototype, "request", (send) =>
     function (this: Http1Agent, request, ...rest) {
-      // Make two requests name a Render that no longer exists. Request 1 is the first that the command sends to plan
-      // the switch. Request 5 is the first that it sends to compare again after stopping the Application.
+      // Make two of the command's requests ask for a Render that does not exist. The command sends request 1 when it
+      // plans the switch. It sends request 5 when it compares the cluster again, after it has stopped the Application.
       const isLate = /\/cart\.c1\/(render|diff)/.test(request.path) && [1, 5].includes(++reads);
       const path = isLate ? request.path.replace(/sha256-\w{8}/, "sha256-00000000") : request.path;
       return send.call(this, { ...request, path }, ...rest);

@@ -186,7 +186,7 @@ testOrder("a commit's report has the applications that read a Secret which Flux 
   const unrelated = await root.push(content("db", "2"));
   assert.doesNotMatch(await report(unrelated), /cart|api/);
 
-  // The report is also right if Flux applies the new Secret before Convoy has fetched the commit.
+  // The report must show `cart` as deployed even if Flux applies the new Secret before Convoy has fetched the commit.
   await deploy(fleet, "db", "2");
   await apply("c");
   const second = await root.push(files("c"));

@@ -50,8 +50,8 @@ testFollowing("a switched application deploys next to a generator that yields to
   assert.deepEqual(Object.keys(await root.listSpecs()), ["cell-0-0.c1", "grid.appset.c1", "web.c1"]);
   assert.match(await root.fleet.output("status grid.appset.c1"), /root\/grid\.yaml.*12,100 Applications/);
 
-  // Check `ENTRY_BYTES` in capacity.ts, on which the limits tested below depend. It is the size of an inventory entry
-  // in the health loop's write, which is the largest write to the inventory.
+  // Check that an inventory entry fits into `ENTRY_BYTES` from capacity.ts. The limits tested below depend on that
+  // constant. Measure the fields that the health loop writes, because its write to the inventory is the largest.
   const key = { namespace: "default", name: "c1" };
   const { inventory } = await root.fleet.convoy.client.get<ReleaseInventory>(RELEASE_INVENTORIES, key);
   const { version: _, renderRef: _ref, wave: _wave, unchanged: _same, drift: _drift, ...health } = inventory!.at(-1)!;

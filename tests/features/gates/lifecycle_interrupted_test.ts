@@ -480,7 +480,7 @@ Deno.test("Resume waits for the workloads of a lower cluster wave, but not for i
   assert.deepEqual([await request("Suspend"), await request("Resume")], [0, 0]);
   await applyLow({ syncPolicy: "Manual" });
   assert.equal(await readReplicas(simulation), 1);
-  // The Release's own change still waits for that of the lower wave.
+  // The Release's new commit still waits, because the Release `low`, in a lower cluster wave, has not deployed it.
   assert.match(await readCondition(simulation, "Applied"), /^Unknown WaitingForClusterWave/);
   assert.equal((await getRelease(simulation)).status!.renderRef, renderRef);
 });

@@ -1,4 +1,7 @@
-/** Hooks of custom kinds. The tests take the place of their controllers. */
+/**
+ * Tests hooks that are custom resources, such as Argo Workflows. No controller runs for them, so the tests write their
+ * status.
+ */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";

@@ -43,7 +43,7 @@ interface HelmCase {
   revisions: [status: string, result?: string][];
   version?: string;
   image?: string;
-  /** The suffix of the hook Job's name: first in Helm's release record, then in the chart's template. */
+  /** Two suffixes of the hook Job's name: the one in Helm's release record, and the one in the chart's template. */
   suffixes?: [string, string];
   storage?: string;
 }
@@ -124,7 +124,7 @@ testFleet(
 interface ArgoCase {
   runs: boolean;
   phase?: string;
-  /** Set to "" if the sync had no hook. */
+  /** The hook's phase in Argo CD's last sync, or "" if that sync had no hook. */
   hookPhase?: string;
   /**
    * The hook Job that Argo CD's sync has left on the cluster, if any. `tool` selects client-side or server-side apply.
@@ -134,7 +134,7 @@ interface ArgoCase {
   isOldCommit?: boolean;
   deletePolicy?: string;
   isInHistory?: boolean;
-  /** The request of the last operation, if that was not a full sync. */
+  /** The Application's last operation, if it was not a full sync. An example is a sync of selected resources. */
   operation?: object;
   hasNoHistory?: boolean;
 }

@@ -38,7 +38,7 @@ async function deploy(fleet: SimulatedFleet, files: Record<string, string>, name
   await fleet.cli("wait", name, "--revision", await fleet.commit(files));
 }
 
-/** Requires exit code 0, and returns the output. */
+/** Runs `convoy rollback --wait`, checks that it succeeds, and returns its output. */
 async function rollBack(fleet: SimulatedFleet, name: string): Promise<string> {
   const rollback = fleet.begin(`rollback ${name} --wait`);
   await fleet.until(() => Promise.resolve(`${rollback.code}`), /\d/);
@@ -116,7 +116,7 @@ async function installSet(fleet: SimulatedFleet, spec: object = {}, strategy: ob
   await fleet.cli("wait", "releaseset/web");
 }
 
-/** Returns once the set has succeeded and its last step has the image. */
+/** Deploys the files, and waits until the ReleaseSet has succeeded and its last cluster, c2, runs `image`. */
 async function deploySet(fleet: SimulatedFleet, files: Record<string, string>, image: string): Promise<void> {
   await deploy(fleet, files, "releaseset/web");
   await fleet.until(() => read(fleet, "c2"), new RegExp(`^${image} ${image} `));

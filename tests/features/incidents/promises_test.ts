@@ -124,7 +124,8 @@ testFleet("a preview names only what its user may read", FILES, async (fleet) =>
 for (const fault of ["fails", "hangs"]) {
   testFleet(`a rollback does not depend on a preview that ${fault}`, FILES, async (fleet) => {
     await deployTwice(fleet);
-    // Pause the Release, so that the one-time fault hits the preview instead of the controller.
+    // Only the next read of a Render fails or hangs. Pause the Release, so that this read comes from the rollback's
+    // preview and not from the controller.
     await fleet.cli("pause", "db");
     const { storage } = fleet.convoy;
     const get = storage.get.bind(storage);

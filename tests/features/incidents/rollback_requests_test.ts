@@ -48,7 +48,7 @@ testFleet("a rollback that was previewed for another version of a Release is ref
   for (const request of rollBack(stale)) await assert.rejects(request, /changed since the preview. The rollout of /);
   const [first, second] = rollBack((await getWeb(fleet)).status!.renderRef);
   await first!();
-  // The controller has not acted on the first request yet.
+  // The second rollback is rejected, even though the controller has not acted on the first one yet.
   await assert.rejects(second!, /changed since the preview. \S+ has rolled it back to .* \(errors\)/);
   await team.expect("2 -", 5);
   await assert.rejects(first!, /has rolled it back/);
@@ -290,8 +290,8 @@ for (const onFailure of ["Rollback", "Stop"]) {
     assert.match(await team.fleet.output(`wait web --step prod --revision ${commit}`), /^error: .*failed in step 1/m);
     await team.expect(onFailure === "Stop" ? "broken 2" : "2 2", 10);
     await expectRefusals(team, ["web-c2", "web --step prod"], /has failed in step 1 \(staging\)/);
-    // A rollback of the whole ReleaseSet undoes the failed version. A second one is refused, and goes back to version 1
-    // in production only with the command that its error suggests.
+    // A rollback of the whole ReleaseSet undoes the failed version. Convoy refuses a second rollback, but its error
+    // suggests another command. That command returns production to version 1.
     await team.run("rollback web --wait");
     await team.expect("2 2");
     await team.run(await expectRefusals(team, ["web", "web --step prod"], /has failed in step 1/));
@@ -300,8 +300,8 @@ for (const onFailure of ["Rollback", "Stop"]) {
 }
 
 /**
- * Ways in which a new version can get stuck in staging. Each case has the setup, a function that deploys the version,
- * the error of the refused rollback, and the version that staging runs then.
+ * Ways in which a new version can get stuck in staging. Each case has four parts: the setup, a function that deploys
+ * the version, the error with which Convoy refuses a rollback, and the version that staging runs.
  */
 const STOPS: Record<string, [Setup, (team: OnCall) => Promise<unknown>, RegExp, string]> = {
   "cannot pull its image": [

@@ -120,7 +120,7 @@ Deno.test("a bootstrap chart that needs a script's values holds only its own cha
 
 const after = (name: string): object => ({ dependsOn: [{ name }] });
 
-/** The Kustomization `db` and its HelmRelease wait for those of `web`. */
+/** The Kustomization `db` depends on the Kustomization `web`. The HelmRelease `db` depends on the HelmRelease `web`. */
 const ORDERED = {
   ...FLUX_INPUT,
   "clusters/dev/db.yaml": fluxKustomization("db", "apps/db", after("web")),

@@ -56,7 +56,7 @@ async function repair(folder: string, { code, err }: CommandResult, cause: RegEx
   await sh(folder, /[Rr]un "(git [^"]*)"/.exec(err)![1]!);
 }
 
-/** Lists every file with its size and its time. */
+/** Lists every file with its size and modification time, and then the paths that are newer than `../marker`. */
 function listFiles(folder: string): Promise<string> {
   return sh(folder, "find . -type f -exec ls -l {} + | sort; find . -newer ../marker");
 }
@@ -75,7 +75,10 @@ async function openServer(): Promise<LocalClone> {
   return server;
 }
 
-/** Prepares an empty clone whose remote has the URL that the manifests name. */
+/**
+ * Creates an empty repository, runs `script` in it, and returns its folder. The remote `origin` has the same URL as in
+ * the manifests, and git redirects that URL to `server`.
+ */
 async function checkOut(server: LocalClone, script: string): Promise<string> {
   const folder = await Deno.makeTempDir({ dir: server.scratch });
   const setup =

@@ -15,7 +15,7 @@ import {
   toDocuments,
 } from "../../harness/fixtures/local_plans.ts";
 
-/** PersistentVolumeClaims, each named after the annotation that protects it from deletion. `plain` has none. */
+/** One PersistentVolumeClaim for each annotation that protects from deletion, and `plain`, which has no annotation. */
 const CLAIMS = toDocuments(
   ...Object.entries({
     plain: {},
@@ -42,8 +42,8 @@ const IN_ARGO = { server: "https://kubernetes.default.svc", namespace: "argocd" 
 const EMPTY = "resources: []\n";
 
 /**
- * Returns a repository with the parent Kustomizations `old` and `new`, which each apply one child Kustomization. `old`
- * also applies the manifest `moving`, which {@link move} moves to `new`.
+ * Returns a repository with the parent Kustomizations `old` and `new`. Each applies one child Kustomization. `old` also
+ * applies the manifest in the parameter `moving`. {@link move} transfers that manifest to `new`.
  */
 function fluxParents(moving: string, spec: object = {}, files: Files = {}): Files {
   return {
@@ -121,7 +121,7 @@ const NESTED_SETS = {
   "db/claims.yaml": CLAIMS,
 };
 
-/** `kept` names the claims that are not deleted. */
+/** In each case, `kept` names the PersistentVolumeClaims that must survive the change. */
 const CASES: Record<string, [files: Files, change: Files, kept: string[] | "all"]> = {
   "a renamed Kustomization": [PLAIN, { [APPS]: fluxKustomization("data", "db") }, ["flux"]],
   "a renamed Kustomization without pruning": [

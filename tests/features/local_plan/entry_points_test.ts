@@ -47,7 +47,7 @@ function bootstrap(folder: string, branch = "main", path = folder): Files {
   return { [`${folder}/flux-system/gotk-sync.yaml`]: text };
 }
 
-/** Returns the clusters on which an image changes, after it has checked that the plan leaves nothing out. */
+/** Checks that the plan is complete, and returns the clusters on which an image changes. */
 async function listClusters(clone: LocalClone, ...args: string[]): Promise<string[]> {
   const { releases, notChecked, verdict } = await clone.report(...args);
   assert.deepEqual(notChecked.filter(({ isCaveat }) => !isCaveat), []);

@@ -1,4 +1,4 @@
-/** What a local plan says beside its diffs, and how that affects its exit code. */
+/** Tests the notes that a local plan prints in addition to its diffs, and how they affect its exit code. */
 import assert from "node:assert/strict";
 import {
   ARGO_INPUT,

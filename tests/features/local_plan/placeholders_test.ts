@@ -1,4 +1,4 @@
-/** What a local plan renders instead of the data that only a cluster has. */
+/** A local plan cannot read data that exists only on a cluster. Tests the placeholders that it renders instead. */
 import assert from "node:assert/strict";
 import {
   FLUX_INPUT,
@@ -31,7 +31,7 @@ function data(kind: string, name: string, entries: object, rest: object = {}): s
   });
 }
 
-/** Nobody has a key for this Secret. */
+/** Returns a Secret in SOPS format. Its ciphertext is fake, so no key can decrypt it. */
 function encrypted(ciphertext: string): string {
   const format = (text: string): string =>
     `ENC[AES256_GCM,data:${btoa(text)},iv:${btoa("i".repeat(32))},tag:${btoa("t".repeat(16))},type:str]`;

@@ -1,6 +1,6 @@
 /**
- * Checks that three plans of one change agree: that of `convoy plan --local`, that of a Convoy server, and that of a
- * server that cannot reach the cluster.
+ * Checks that a change gets the same plan from `convoy plan --local`, from a Convoy server, and from a Convoy server
+ * that cannot reach the cluster.
  */
 import assert from "node:assert/strict";
 import { CLUSTERS, GIT_REPOSITORIES } from "../../../shared/api/mod.ts";

@@ -1,4 +1,7 @@
-/** What `convoy plan --local` downloads, with which credentials, and what it keeps. All servers are on loopback. */
+/**
+ * Tests what `convoy plan --local` downloads, which credentials it sends, and what it caches. All servers listen on
+ * loopback.
+ */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -25,7 +28,7 @@ import { TestRepository } from "../../support/sources/repository.ts";
 const LOGIN = { username: "reader", password: "s3cr3t-pass" };
 const USER_VARIABLES = ["HELM_CONFIG_HOME", "HELM_REPOSITORY_CONFIG", "HELM_REGISTRY_CONFIG", "DOCKER_CONFIG"];
 
-/** A clone whose user has an empty home directory. */
+/** Simulates a user with an empty home directory, who runs local plans in a clone. */
 class User implements AsyncDisposable {
   readonly #saved = new Map<string, string | undefined>();
 
@@ -58,7 +61,7 @@ class User implements AsyncDisposable {
     return readdirSync(folder).map((name) => join(folder, name));
   }
 
-  /** Asserts the exit code of `--check`, and that the output has a text and no password. */
+  /** Runs the plan with `--check`, and asserts its exit code. The output must match `expected` and show no password. */
   async check(code: number, expected: RegExp, ...flags: string[]): Promise<void> {
     const result = await this.clone.plan("--check", ...flags);
     const text = result.out + result.err;
@@ -82,7 +85,7 @@ function fluxSource(kind: string, name: string, spec: object): string {
   return toDocuments({ apiVersion: "source.toolkit.fluxcd.io/v1", kind, metadata, spec: { interval: "1h", ...spec } });
 }
 
-/** A HelmRelease with its own HelmRepository, whose Secret only the cluster has. */
+/** Returns a HelmRelease with its own HelmRepository. The repository's login Secret is not in Git. */
 function fromRepository(name: string, url: string, version: string, values: object = {}, spec: object = {}): Files {
   const chart = { spec: { chart: "app", version, sourceRef: { kind: "HelmRepository", name } } };
   const source = fluxSource("HelmRepository", name, { url, secretRef: { name: "login" }, ...spec });
@@ -241,8 +244,8 @@ Deno.test("Helm's login and certificates go to the base's repository, and to no 
 Deno.test("a new address needs --allow-host, also as the target of a redirect or of an index entry", async () => {
   await using charts = await startCharts();
   await using target = await startCharts();
-  // The base commit mentions the URL only in Helm values and in a comment. That does not count as a source that uses
-  // the address, so the address is still new.
+  // The base commit mentions the URL only in Helm values and in a comment. No source uses it, so the plan treats the
+  // address as new, and requires `--allow-host`.
   await using user = await User.open({
     ...FLUX_INPUT,
     "apps/web/release.yaml": `# HelmRepository ${charts.url}\n${fluxHelmRelease("web", { url: charts.url })}`,
@@ -283,8 +286,8 @@ Deno.test("Docker's helper runs for a new chart beside one of the base, but not 
 
   await clone.write(fromRegistry("added", `${registry.url}/team/new`, "1.0.0"));
   await user.check(0, /image: team\/new:1/);
-  // Although the chart is now cached, the plan still asks the registry, so it needs credentials and notices a moved
-  // tag.
+  // The plan still contacts the registry, although the chart is now cached. So the plan needs credentials, and it
+  // notices when a tag points to a new chart.
   await clone.writeOutside("config.json", JSON.stringify({ credsStore: "missing" }));
   await user.check(2, /docker-credential-missing/);
   const login = { auths: { [registry.host]: { auth: btoa(`${LOGIN.username}:${LOGIN.password}`) } } };
@@ -349,7 +352,8 @@ Deno.test("Applications may spell the clone's address in a way that only Argo CD
 });
 
 Deno.test("a new public address is fetched without a flag, but also without the user's login", async () => {
-  // The host `charts.invalid` counts as a public address, because only the proxy can resolve its name.
+  // Only the proxy can resolve `charts.invalid`, so the plan treats that host as public. It may then download from the
+  // host without `--allow-host`, but sends no credentials to it.
   const authority = await createTestCa();
   const tls = await authority.server("charts.invalid");
   await using open = await startCharts({ tls });

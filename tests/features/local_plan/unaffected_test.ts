@@ -21,7 +21,7 @@ import {
 import { LONG, runs } from "../../support/base/long.ts";
 import { follow } from "../../support/following/conversion.ts";
 
-/** An application has the folder `apps/NAME/app`, and a Kustomization in `apps/NAME/ks.yaml`. */
+/** A test application. Its manifests are in `apps/NAME/app`, and its Flux Kustomization is `apps/NAME/ks.yaml`. */
 interface App {
   name: string;
   tag?: number;
@@ -30,9 +30,9 @@ interface App {
   dependsOn?: string | undefined;
   hasComponent?: boolean;
   hasChart?: boolean;
-  /** Another application, whose Deployment this application also defines. */
+  /** The name of another application. This application defines a duplicate of that application's Deployment. */
   copies?: string | undefined;
-  /** Whether its folder has a further Kustomization. */
+  /** Whether the application's folder defines a second Flux Kustomization, `NAME-child`. */
   hasChild?: boolean;
 }
 
@@ -61,7 +61,7 @@ function writeApp({ name, tag = 1, variablesFrom, dependsOn, hasComponent, hasCh
   };
 }
 
-/** Each number is the version of a file that several applications share. */
+/** Returns the repository's files. `chart`, `component` and `patch` set the versions of the shared files. */
 function writeRepository(apps: App[], { chart = 1, component = 1, patch = 1 } = {}): Files {
   const child = {
     kind: "Kustomization",
@@ -237,12 +237,12 @@ Deno.test("a plan that omits the unaffected applications equals the complete one
     });
     const plan = async (): Promise<[number, object]> => {
       const { examined, ...report } = await clone.report();
-      // Ignore `renderRef`. The root Release's digest depends on all examined applications, so it differs between the
-      // plans.
+      // Ignore `renderRef`, which differs between the two plans. It names the root Release's Render, whose digest
+      // depends on which applications the plan examined.
       return [examined, { ...report, releases: report.releases.map((one) => ({ ...one, renderRef: undefined })) }];
     };
     const [examined, selective] = await plan();
-    // An edit of this file can affect every application.
+    // An edit of `.sourceignore` can affect every application, so the second plan examines all of them.
     await clone.write({ ".sourceignore": "# No rules\n" });
     const [all, complete] = await plan();
     assert.deepEqual(selective, complete);

@@ -1,6 +1,6 @@
 /**
- * Checks whom Convoy reports as the deployer for a Release with `spec.observeOnly` that does not name its Argo CD or
- * Flux object, such as one that `convoy import` wrote.
+ * Checks which tool Convoy reports as the deployer of an observe-only Release. Here the Release does not name its
+ * Argo CD or Flux object, as is the case after `convoy import`.
  */
 import assert from "node:assert/strict";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
@@ -35,7 +35,7 @@ Deno.test("an interrupted switch or return is reported until a command has compl
   await argo.run("switch api --yes");
   assert.deepEqual(await argo.listWriters("api"), ["Convoy"]);
   assert.match(await readStatus(argo), /State: Ready/);
-  // Make the Release observe again while the Application is still stopped. That happens if the imported files are
+  // Make the Release observe-only again while the Application is still stopped. That happens if the imported files are
   // applied to a new Convoy installation, or if `switch --back` is killed.
   await argo.observe("api");
   assert.deepEqual(await argo.listWriters("api"), []);

@@ -62,7 +62,7 @@ async function readSet(system: System): Promise<Unstructured> {
   return await (await system.cluster().client()).get<Unstructured>(STATEFUL_SETS, KEY);
 }
 
-/** Commits a change that the cluster does not get. */
+/** Sets the sync policy of `web` to Manual and commits `files`, so the cluster falls behind Git. */
 async function hold(system: System, files: Record<string, string>): Promise<void> {
   await system.addRelease("web", { spec: { syncPolicy: "Manual" } });
   const commit = await system.repository.commit(files);
@@ -93,8 +93,9 @@ for (const [name, password] of Object.entries(PASSWORDS)) {
     await hold(system, values({ tag: "1.2", size: "20Gi", level: "debug", token: "b" }));
     assertPlan(await planChange(system, values({ tag: "1.3" })), "Changed", [IMAGE, "Restart StatefulSet/db"]);
 
-    // This change returns to the image that the cluster runs. A restart then depends only on the checksum annotations,
-    // whose live values the plan must not reveal, so the plan is incomplete.
+    // This change returns to the image that the cluster runs, so only a changed checksum annotation could restart the
+    // Pods. A prediction would reveal whether the live checksums match, and they may derive from secrets. The plan
+    // therefore predicts no restart, and reports itself as incomplete.
     const revert = await planChange(system, values());
     assertPlan(revert, "Incomplete", [IMAGE]);
     assert.deepEqual(revert.notChecked.map(({ message }) => /checksum/.test(message)), [true]);

@@ -33,7 +33,7 @@ for (const { expression, files, result } of CASES) {
     const comments = Object.fromEntries(files.map((path) => [path, "# A comment\n{size: 1}"]));
     assertPlan(await planChange(system, comments), result, []);
     const after = await mergeAndRollOut(system, "web");
-    // A new random value alone starts no rollout.
+    // Only the case that hashes the edited file starts a rollout. A new random value alone starts none.
     assert.equal(after.status!.renderRef !== before.status!.renderRef, expression.startsWith(".Files"));
   });
 }

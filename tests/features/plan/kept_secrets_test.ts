@@ -1,6 +1,6 @@
 /**
- * Tests the plan of a commit that adds a Secret with generated values again, after Convoy has left that Secret on the
- * cluster instead of pruning it.
+ * A Secret with generated values is removed from Git, but Convoy leaves it on the cluster. Tests the plan of a later
+ * commit that adds the Secret again.
  */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
@@ -66,8 +66,8 @@ const IMMUTABLE = "immutable: true";
 testRelease("a plan confirms no guess of a kept Secret", chart(RANDOM, IMMUTABLE, ""), async (app) => {
   const password = await removeDatabase(app);
   assertComplete(await plan(app, REVERT), password);
-  // The plan must be the same for a right and a wrong guess of the password. The second template tries to pass the
-  // guess off as a generated value, by yielding it in one render and a random value in another.
+  // The plan must not tell a right guess of the password from a wrong one. The second template tries to pass the guess
+  // off as a generated value: it chooses between the guess and a random value.
   for (const template of ['"GUESS"', 'ternary "GUESS" (randAlphaNum 16) (eq (randAlpha 9) (randAlpha 9))']) {
     const reports: string[] = [];
     for (const guess of [password, "0123456789abcdef"]) {

@@ -1,4 +1,4 @@
-/** Checks which files that Git does not track `convoy plan` uploads to the server. */
+/** Checks which untracked files of a Git clone `convoy plan` uploads to the server. */
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

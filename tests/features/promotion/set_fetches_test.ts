@@ -68,8 +68,9 @@ testFleet("a copy that sets share stays until the last of them has no use for it
   await fleet.expect({ a: "2 -", b: "2 -" }, 3);
   assert.equal(await countCopies(), 2);
 
-  // Each commit has a copy of the GitRepository that is fixed at that commit. Once the set `a` is removed, only an
-  // earlier revision of `b` refers to the copy for version 1. That copy must survive a restart.
+  // For each commit that a ReleaseSet deploys, Convoy keeps a copy of the GitRepository that is fixed at that commit.
+  // Once the set `a` is removed, only the history of `b` needs the copy for version 1. That copy must survive a
+  // restart.
   await remove("a");
   fleet.platform.sources.setDown!(true);
   await restart(fleet);
@@ -78,7 +79,8 @@ testFleet("a copy that sets share stays until the last of them has no use for it
   await fleet.cli("rollback", "releaseset/b", "--revision", (await fleet.getSet("b")).status!.revisions![1]!.revision);
   await fleet.expect({ b: "1 -" });
 
-  // After `b` is deleted, the copy of the GitRepository that its Release reads stays until that Release is deleted too.
+  // Delete the set `b`. Its Release still reads one copy of the GitRepository, so that copy stays until the Release is
+  // deleted too.
   await client.delete(RELEASE_SETS, { namespace: NS, name: "b" });
   await fleet.run(10);
   assert.equal(await countCopies(), 1);

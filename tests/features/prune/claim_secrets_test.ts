@@ -1,6 +1,6 @@
 /**
- * If a workload has used a PersistentVolumeClaim and a Secret with a generated value, such as a database password,
- * Convoy does not delete the Secret while the claim exists.
+ * A workload can use both a PersistentVolumeClaim and a generated Secret, such as a database password. Convoy then
+ * keeps the Secret as long as the claim exists, even after the workload is removed.
  */
 import assert from "node:assert/strict";
 import { NAMESPACES, RELEASES, type Render, RENDERS } from "../../../shared/api/mod.ts";

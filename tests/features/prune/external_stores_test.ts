@@ -14,7 +14,10 @@ const fromSecret = (name: string, secret: string, key: string) => ({
   env: [{ name, valueFrom: { secretKeyRef: { name: secret, key, optional: true } } }],
 });
 
-/** The container of each workload, which has a generated Secret of the same name. `file` is a mounted configuration. */
+/**
+ * Maps each workload's name to its container settings. `file` is the content of a mounted configuration file. Each
+ * workload also gets a generated Secret with the same name.
+ */
 const CLIENTS = {
   url: env("STORE", "postgresql+psycopg2://app:hunter2@pg.corp.example/app"),
   named: env("DB_POSTGRESDB_HOST", "10.1.2.3"),

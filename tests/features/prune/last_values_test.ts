@@ -1,6 +1,6 @@
 /**
  * When a Secret or one of its keys is removed and later added again, it gets its last generated value instead of a new
- * one. This holds even if no PersistentVolumeClaim stores the data that the value protects.
+ * one. This holds even if the application has no PersistentVolumeClaim.
  */
 import assert from "node:assert/strict";
 import { RELEASES, SECRETS } from "../../../shared/api/mod.ts";

@@ -1,4 +1,4 @@
-/** A pause stops every change, including the uninstall of a deleted Release. */
+/** Tests that a pause also delays the uninstall of a deleted Release. */
 import assert from "node:assert/strict";
 import { API_VERSION, CONFIG_MAPS, NAMESPACES, type Release, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
@@ -184,8 +184,8 @@ for (const [title, [removal, original, name]] of Object.entries(REMOVALS)) {
     await fleet.until(() => fleet.read("web"), /^2 /);
     assert.deepEqual(await readUids(fleet), uids);
 
-    // Removing the Release a second time needs a new `--confirm-prune`. That confirmation stays valid after later
-    // commits.
+    // Remove the Release a second time, which needs a new `--confirm-prune`. The new confirmation must stay valid after
+    // later commits.
     await client.patch(RELEASES, key(name), { type: "merge", body: { metadata: { labels: { team: "shop" } } } });
     await fleet.cli("pause", `release/${name}`);
     await remove(fleet);

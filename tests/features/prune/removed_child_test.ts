@@ -171,7 +171,7 @@ const RENAMED_FOLDER = {
   "new/store.yaml": versioned("store", "2"),
 };
 
-/** For a minute, confirms each deletion that the root Release or the ReleaseSet `apps` is blocked on. */
+/** For one minute, confirms every deletion that blocks the root Release or the ReleaseSet `apps`. */
 async function confirmRename(fleet: SimulatedFleet): Promise<void> {
   for (let i = 0; i < 4; i++) {
     await fleet.run(15);
@@ -240,7 +240,8 @@ const withItems = (items: object, folder?: string): Files =>
 const BOTH = { list: [{ name: "a" }, { name: "kept" }] };
 const KEPT = { list: [{ name: "kept" }] };
 /**
- * A child Release that needs 20 s to start. It delays the parent's later waves until the set has noticed the removal.
+ * A child Release that needs 20 s to start. The parent Release applies its later waves only after that. The ReleaseSet
+ * therefore notices that `a` is removed before those waves are applied.
  */
 const SLOW_WAVE = { ...child("slow"), ...app("slow", "1-start-20s") };
 /** The manifests before and after removing the application `a` from a ReleaseSet's `items`. */

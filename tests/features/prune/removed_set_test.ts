@@ -1,6 +1,7 @@
 /**
- * Tests commits that remove a ReleaseSet from Git. Its Releases are uninstalled only after `convoy sync
- * --confirm-prune`. Objects that another Release deploys from then on, as after a rename of the set, are not recreated.
+ * Tests commits that remove a ReleaseSet from Git. Its Releases are uninstalled only after
+ * `convoy sync --confirm-prune`. Another Release can take over their objects, for example when the set is renamed.
+ * Convoy must not recreate those objects.
  */
 import assert from "node:assert/strict";
 import {
@@ -115,8 +116,8 @@ testFleet(
     await fleet.commit(REMOVE);
     await untilBlocked(fleet);
     await fleet.convoy.client.delete(RELEASE_SETS, key("web"));
-    // This command may fail, so its result is not checked. The Release `root` has nothing left to confirm if it has
-    // already noticed that the ReleaseSet is deleted.
+    // Ignore the result of this command. It fails if the Release `root` has already noticed the deletion of the
+    // ReleaseSet, because no prune is then left to confirm.
     await fleet.output("sync root --confirm-prune");
     await untilPruned(fleet);
     await fleet.expect({ web: "1 1" }, 30);
@@ -130,7 +131,8 @@ testFleet("a confirmation that has not listed the Releases of a set uninstalls n
   await installRoot(fleet);
   await fleet.commit(REMOVE);
   await untilBlocked(fleet);
-  // Confirm the prune as Convoy 0.5.0 did, with an annotation that does not cover the Releases to be uninstalled.
+  // Confirm the prune as Convoy 0.5.0 did. That version's annotation does not list the ReleaseSet's Releases, so Convoy
+  // must not uninstall them.
   const annotations = { [PRUNE_CONFIRMED]: pruneToken((await client.get<Release>(RELEASES, key("root"))).status!) };
   await client.patch(RELEASES, key("root"), { type: "merge", body: { metadata: { annotations } } });
   await fleet.cli("sync", "root");
@@ -356,8 +358,9 @@ Deno.test("a confirmation waits through a neighbor's pending preview, and names 
   await installRoot(fleet);
   await fleet.cli("pause", "release/web-c1");
   losesPreviews = true;
-  // The new file of `api` contains the word `web`, which is also the name of the removed set's ConfigMap. Convoy must
-  // therefore render `api` to learn that it does not take over that ConfigMap.
+  // The new file of `api` contains the word `web`, which is also the name of the removed set's ConfigMap. Only a render
+  // can show that `api` does not take over that ConfigMap. The render cannot be saved while `losesPreviews` is set, so
+  // the uninstall waits.
   await fleet.commit({ ...REMOVE, ...set("api", APPROVAL, inGit("api")), "api/map.yaml": versioned("api", "web") });
   await untilBlocked(fleet);
   await fleet.run(20);

@@ -15,8 +15,8 @@ import { readPassword } from "../render/database_chart.ts";
 const namespace = "default";
 
 /**
- * Maps each database client to the environment variable that links it to a database. Each client is a Deployment with a
- * chart-generated Secret, and both are named after the key.
+ * Maps the name of each database client to the environment variable that links it to a database. Each client has a
+ * Deployment and a chart-generated Secret with that name.
  */
 const CLIENTS = {
   calling: "{name: HOST, value: 'sql:5432'}",
@@ -86,7 +86,8 @@ async function installDatabases(app: Application): Promise<void> {
     });
   await cluster.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "storage" } });
   const { metadata: { uid } } = await create(CONFIG_MAPS, { name: "address" }, { data: { host: "sql" } });
-  // The ConfigMap also plays a database operator's custom resource, which owns a Secret and a PersistentVolumeClaim.
+  // The ConfigMap `address` also stands in for the custom resource of a database operator. In that role, it owns a
+  // Secret and a PersistentVolumeClaim.
   const owned = { ownerReferences: [{ apiVersion: "v1", kind: "ConfigMap", name: "address", uid }] };
   await create(SECRETS, { name: "operated-app", ...owned }, { stringData: { password: "by-operator" } });
   await create(CLAIMS, { name: "volume", ...owned }, { spec: { ...CLAIM_SPEC, volumeName: "pv" } });

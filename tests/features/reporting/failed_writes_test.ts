@@ -1,4 +1,7 @@
-/** Tests that a Release's conditions report a write that Convoy's API server keeps rejecting, until it succeeds. */
+/**
+ * Convoy's API server can keep rejecting a controller's write. Tests that the Release's conditions report the error
+ * until the write succeeds.
+ */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";

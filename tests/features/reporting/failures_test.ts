@@ -91,7 +91,7 @@ testFleet("each new failure names its own commit", GENERATING_ROOT, async (fleet
   for (const [values, cause] of cases) {
     await assertOneEntry(fleet, "cart", cause, await commitAmongOthers(fleet, tag("cart", values)));
   }
-  // The Deployment still crashes, and an error of the render does not hide that.
+  // Now break the render too. The status must still report that the Deployment crashes.
   const { own, others } = await commitAmongOthers(fleet, tag("cart", { error: "no such tag" }));
   const list = await fleet.output("status");
   assert.match(list, new RegExp(`Cannot render: .*no such tag\\n.* since ${own}\\n[^]*default/cart.*is crashing`));

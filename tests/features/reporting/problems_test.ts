@@ -14,7 +14,7 @@ function version(tag: number, names = NAMES): Record<string, string> {
   );
 }
 
-/** Deploys three Releases to c1, of which web depends on db, and two sets to c1 and c2. */
+/** Deploys the Releases `api`, `db` and `web` to c1, and two ReleaseSets to c1 and c2. `web` depends on `db`. */
 async function install(fleet: SimulatedFleet): Promise<void> {
   for (const name of ["api", "db"]) await fleet.applyRelease(name, "c1", inGit(name));
   await fleet.applyRelease("web", "c1", { ...inGit("web"), dependsOn: [{ name: "db" }] });

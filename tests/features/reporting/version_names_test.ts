@@ -34,7 +34,8 @@ testFleet("a rollout that stops halfway names both versions, and no other applic
   await fleet.cli("sync", "web-c2");
   await expectDeployed("");
 
-  // Both Releases have the new spec, but that does not mean that their clusters run it.
+  // After this commit, both Releases get the new spec, but wait for a manual sync. The status must not count their
+  // clusters as running the new version.
   const second = await change("2");
   await expectDeployed(`${second} on 0 of 2 clusters, ${first} on 2`);
   await fleet.until(() => readApplied("c2"), /^WaitingForSync/);

@@ -1,4 +1,7 @@
-/** Tests recovery without a backup: a new, empty Convoy gets the Clusters and manifests of one whose data is lost. */
+/**
+ * Tests recovery when Convoy's data is lost and no backup exists. A new, empty installation gets the same Clusters and
+ * manifests as the old one.
+ */
 import assert from "node:assert/strict";
 import { CLUSTERS, GIT_REPOSITORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";

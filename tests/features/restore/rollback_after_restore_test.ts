@@ -10,7 +10,7 @@ const OTHERS = ["a", "b", "c", "d", "e", "f"];
 
 interface Restored {
   fleet: SimulatedFleet;
-  /** The requests of the controllers since the restore, such as `c1 GET /api/v1/pods`. */
+  /** The controller manager's requests since the restore, such as `c1 GET /api/v1/pods`. */
   requests: string[];
   /** Holds the matching requests until the returned function is called. */
   hold(pattern: RegExp): () => void;
@@ -18,8 +18,8 @@ interface Restored {
 
 /**
  * Deploys version 1 of each application from its own commit, and then version 2 of `web`. Then backs Convoy up and
- * restores it, leaving the controllers stopped. `web` sorts last by name, so it is handled first only if it gets
- * priority.
+ * restores it, leaving the controllers stopped. `web` sorts last by name, so the controllers reconcile it first only if
+ * they prioritize its rollback.
  */
 async function restore(stack: AsyncDisposableStack, kind: "Release" | "ReleaseSet"): Promise<Restored> {
   const requests: string[] = [];
@@ -95,8 +95,8 @@ Deno.test("a restored set that is rolled back waits only for its own snapshots, 
   );
   await fleet.cli("rollback", "releaseset/web");
   // Each ReleaseSet has its own GitRepository for the commit that it deploys. Block the fetches for all sets but `web`.
-  // The only fetch worker is still busy with the shared repository `apps`. If it then picks another set's GitRepository
-  // before that of `web`, it hangs and the test fails.
+  // There is only one fetch worker. After `finishFetches()`, it must fetch for `web` before any other set. Otherwise it
+  // hangs, and the test fails.
   hold(new RegExp(`^hub PUT .*/gitrepositories/(${foreign.join("|")})/`));
   startControllers(fleet);
   await fleet.run(3);
@@ -118,7 +118,7 @@ for (const [kind, target] of [["Release", "web"], ["ReleaseSet", "releaseset/web
     await fleet.expect({ web: "1" }, 10);
     const order = listMatches(requests, /^c1 GET .*\/configmaps\/(\w+)/);
     assert.equal(order.length, OTHERS.length + 1);
-    // `web` is the second Release to read its ConfigMap, because another had started before the rollback.
+    // `web` is second to read its ConfigMap, because another Release's reconcile started before the rollback.
     assert.equal(order[1], "web", order.join());
     assert.equal(requests.filter((line) => line.startsWith("c1 GET /api/v1/limitranges?")).length, 1);
   });

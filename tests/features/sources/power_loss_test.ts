@@ -68,8 +68,8 @@ for (const [layout, atVersion] of Object.entries(LAYOUTS)) {
       await convoy("sync gitrepo/apps --wait");
     };
     await expect("1");
-    // The ReleaseSet ignores this commit, and keeps using the artifact of the earlier one. A new fetch of the branch
-    // therefore does not repair the artifact that the set needs.
+    // This commit changes none of the ReleaseSet's files, so the set keeps using the artifact of the previous commit.
+    // Fetching the branch again therefore does not repair the artifact that the set needs.
     await commitUnrelated(-1);
 
     system.convoy.awaitsArtifacts = true;

@@ -119,7 +119,7 @@ testShop("a commit that is included or reverted has the time of that event, and 
   ...child("blog", inOwnNamespace("blog")),
   ...folder("blog", "1"),
 }, async (shop, fleet) => {
-  /** Returns the commit with the time at which it was deployed. */
+  /** Deploys the files. Returns the commit and the time of its deployment. */
   async function deploy(files: Record<string, string>): Promise<[string, string]> {
     await fleet.run(60);
     const [commit] = await shop.push(files);

@@ -1,6 +1,6 @@
 /**
- * Tests that `convoy wait --revision` agrees with `convoy status --revision`, and succeeds only once every cluster has
- * the commit.
+ * Tests that `convoy wait --revision` agrees with `convoy status --revision`. The wait must succeed only once every
+ * cluster runs the commit.
  */
 import assert from "node:assert/strict";
 import { waitForRollout } from "../../../cli/wait/rollout.ts";
@@ -54,7 +54,7 @@ interface Gap {
   after?: Action[];
   /** The error that `convoy wait` must print when it runs with a timeout of 20 seconds. */
   error: RegExp;
-  /** Brings the commit to c2. */
+  /** The actions that let c2 get the commit, such as `unpause web-c2`. */
   repair: Action[];
   targets?: string[];
 }
@@ -216,8 +216,8 @@ const HALF_SWITCHED = manifest("ReleaseSet", "web", {
 });
 
 /**
- * Cases in which a wait for a commit must succeed, although something is blocked or not deployed on c2. Each has the
- * initial files, the actions before the commit, and optionally the commit and the targets of `convoy wait`.
+ * Cases in which `convoy wait` for a commit must succeed despite an obstacle, such as a paused Release on c2. Each case
+ * has the initial files and the actions before the commit. It may also set the commit and the targets of `convoy wait`.
  */
 const NOT_DUE: Record<string, [files: Files, before: Action[], commit?: Files, targets?: string[]]> = {
   "a paused cluster that it does not change": [{ ...PER_CLUSTER, ...web("1", "prod") }, ["pause web-c2"]],

@@ -44,10 +44,11 @@ const SUBJECTS = {
 
 /**
  * One step of a scenario in `HISTORIES`. Each scenario begins once version 2 runs everywhere.
- * - A string is a `convoy` command. If it ends with `&`, the test continues while its rollout is still running.
+ * - `CRASH` crashes the Pods of `web` on c2, and `FORGET` removes the Render names from `status.commitLog`.
+ * - Any other string is a `convoy` command. If it ends with `&`, the test does not wait for its rollout.
  * - A number commits that version.
- * - An array is a check. It has the version that c2 must run, and what `convoy status --revision` must say for the
- *   commit of version 2: first about c2, then about the whole application.
+ * - An array is a check. `version` is the version that c2 must run. `place` and `state` are what
+ *   `convoy status --revision` must say for the commit of version 2, about c2 and about the whole application.
  */
 type Step = string | number | [version: number, place: string, state: string, message?: RegExp];
 

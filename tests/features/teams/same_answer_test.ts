@@ -1,4 +1,7 @@
-/** `convoy wait`, `convoy status`, the report of a commit and the commit status do not contradict each other. */
+/**
+ * Checks that four views of a commit agree: `convoy wait`, `convoy status`, `convoy status --revision` and the commit
+ * status on the Git host.
+ */
 import assert from "node:assert/strict";
 import { HELM_REGISTRIES, parseCommit, type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { CommitReport } from "../../../shared/api/state/mod.ts";
@@ -136,8 +139,9 @@ for (const [title, bad] of Object.entries({ "a syntax error": { "hub/db.yaml": B
 }
 
 /**
- * The Release `chart` reads its Helm values from an object that `config` deploys. Each case has the files of `config`,
- * which is a Release or a ReleaseSet, and then the commits and commands that keep it from applying new values.
+ * The Release `chart` reads its Helm values from an object. A Release or ReleaseSet named `config` deploys that object.
+ * Each case starts with the files of `config`. The commits and commands after them keep `config` from applying new
+ * values.
  */
 const STUCK_SUPPLIERS: Record<string, [Files, ...(Files | string)[]]> = {
   "cannot render": [sibling({}), { "config/values.yaml": BROKEN }],
@@ -191,8 +195,9 @@ const OVERRIDE = manifest("ReleaseSet", "new", {
 const edit = (version: string): Files => ({ "apps/new/map.yaml": versioned("new", version) });
 
 /**
- * Cases in which the Release `root` has yet to apply a manifest whose source path is `apps/new`. Each has the commits
- * and commands that cause this, the expected error of `convoy wait`, and optionally what unblocks `root`.
+ * In these cases, a Release or ReleaseSet in Git reads the folder `apps/new`, but the Release `root` has not applied
+ * that manifest yet. Each case has the commits and commands that cause this, and the expected error of `convoy wait`.
+ * It may also have a commit or command that unblocks `root`.
  */
 const UNAPPLIED: Record<string, [before: (Files | string)[], error: RegExp, repair?: Files | string]> = {
   "a Release in a later wave": [[{ ...SLOW_WAVE, ...withWave(child("new", IN_NEW)) }], /within 10 s: .*default\/new/],
@@ -262,8 +267,9 @@ const perCluster = (...names: string[]): Files =>
   });
 
 /**
- * Cases in which a Release or ReleaseSet that `root` applies starts to read the Kustomize folder `base`. Each has the
- * initial files, the commit that causes this, and optionally the versions that c1 and c2 run in the end.
+ * In these cases, the Release `root` has yet to apply a change that makes one of its descendants read the Kustomize
+ * folder `base`. Each case has the initial files and that change. It may also have the versions that c1 and c2 run in
+ * the end.
  */
 const INDIRECT: Record<string, [files: Files, change: Files, versions?: string]> = {
   "the base of a new Release": [{}, child("new", IN_NEW)],
@@ -386,7 +392,7 @@ testShop("a child that is not created holds no commit to the files of existing a
   await shop.expect("pay/app", "2 2");
 });
 
-/** Changes that the paused Release `root` has yet to apply, but that must not block a later commit to a README. */
+/** Changes that stay pending while the Release `root` is paused. They must not block a later commit to a README. */
 const HARMLESS: Record<string, Files> = {
   "nothing": {},
   "another timeout of a child": child("web", { timeout: "6m" }),

@@ -73,7 +73,7 @@ testIncident("a step and its Release have one name in every order of a revert", 
     RegExp(`changes from \\w+ \\(${short(first)}\\) to .*\\n.*\\n +Undoes: +${short(first)}\\n(?! +\\w{7}\\n)`),
   );
 
-  // The revert is rolled out in staging, and production is rolled back.
+  // Ship version 3, and then revert it in staging only. Production returns to version 2 through a rollback.
   const bad = await team.ship(version("3"));
   await team.stage(version("2"));
   await expectNames(team, first, bad);
@@ -123,8 +123,8 @@ testIncident("a commit to another step's folder does not rename a step", FOLDERS
   const prod = await team.ship(version("3", "web/c2"));
   await expectNames(team, staging, prod);
   await team.expect("3 3");
-  // Production returns to the ReleaseSet's revision from the commit `staging`. That commit did not change production's
-  // folder, so the CLI must name the version after the commit `both`.
+  // The rollback returns production to the ReleaseSet revision that the commit `staging` created. That commit did not
+  // change production's folder, so the CLI must show the earlier commit `both` as the version.
   assert.match(await team.run(ROLLBACK), RegExp(`from \\w+ \\(${short(prod)}\\) to \\w+ \\(${short(both)}\\)`));
   assert.match(await team.run("status releaseset/web"), RegExp(`Pin: +\\w+ \\(${short(both)}\\)`));
   await team.expect("3 2");

@@ -1,4 +1,4 @@
-/** Tests which workloads a change of configuration restarts if the Release has no setting for that. */
+/** Tests which workloads restart by default when a ConfigMap or Secret changes. */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
@@ -120,8 +120,8 @@ testFleet("a Secret that is renewed on the cluster restarts nothing", {
   assert.deepEqual(await listRestarted(), []);
 });
 
-// This imitates an upgrade from Convoy 0.5.0, which by default stored no configuration digests with the rendered
-// manifests. `restartOnConfigChange: false` has the same effect.
+// Convoy restarts a workload when the digest of its ConfigMaps and Secrets changes. By default, Convoy 0.5.0 stored no
+// such digests in a Render. This test imitates a Render of that version with `restartOnConfigChange: false`.
 testBoth("Renders without digests restart only for their configuration", {
   ...CHART,
   ...inChart({ ...settings("1"), ...reader("env", ENV), ...reader("db", mount()) }),
@@ -154,7 +154,7 @@ testBoth("Renders without digests restart only for their configuration", {
   assert.deepEqual(await listRestarted(), ["web"]);
 });
 
-/** Deploys as another tool would. */
+/** Applies the manifests directly to c1, as Helm would. */
 async function applyByHand(fleet: SimulatedFleet, files: Files): Promise<void> {
   for (const object of Object.values(files).map((text): Unstructured => JSON.parse(text))) {
     const resource = object.kind === "ConfigMap" ? CONFIG_MAPS : DEPLOYMENTS;

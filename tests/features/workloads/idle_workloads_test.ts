@@ -1,6 +1,6 @@
 /**
- * Tests that a ReleaseSet does not promote a Pod template that no Pod has run. Here staging has zero replicas, and
- * production has Pods only because something other than Git, such as an autoscaler, sets its replica count.
+ * Tests that a ReleaseSet promotes a Pod template only after a Pod has run it. Here staging has zero replicas.
+ * Production has Pods, because its replica count is set outside Git, for example by an autoscaler.
  */
 import assert from "node:assert/strict";
 import { CLUSTERS } from "../../../shared/api/mod.ts";

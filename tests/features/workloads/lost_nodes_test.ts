@@ -1,6 +1,6 @@
 /**
- * Tests rollouts while a node has stopped reporting. The lost node must not cause a rollback, and a rollout must not
- * succeed unless some Pod has run the new version.
+ * Tests rollouts while a node has stopped reporting. The lost node must not cause a rollback. A rollout may succeed
+ * only after at least one Pod has run the new version.
  */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";

@@ -26,7 +26,7 @@ async function notify(fleet: SimulatedFleet): Promise<void> {
   await fleet.run(2);
 }
 
-/** Returns the statuses of a commit, other than `pending`. */
+/** Returns the states that Convoy has posted to the Git host for a commit, except `pending`. */
 function readResults({ platform }: SimulatedFleet, commit: string): string {
   return platform.receiver.requests.filter(({ path }) => path.endsWith(commit))
     .map(({ text }) => JSON.parse(text).state).filter((state) => state !== "pending").join(" ");

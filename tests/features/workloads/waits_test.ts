@@ -1,6 +1,6 @@
 /**
- * Tests that a command that waits for a rollout succeeds only once the new Pods have stayed up for 30 seconds. Only
- * such commands wait for those 30 seconds.
+ * Tests commands that wait for a rollout, such as `convoy wait`. They succeed only once the new Pods have stayed up for
+ * 30 seconds. That delay must not slow down waves, dependent Releases or the next commit.
  */
 import assert from "node:assert/strict";
 import { API_VERSION, type Release, RELEASES } from "../../../shared/api/mod.ts";
@@ -31,7 +31,7 @@ async function installParent(fleet: SimulatedFleet): Promise<void> {
   await fleet.run(45);
 }
 
-/** @param everySecond runs while the command does */
+/** @param everySecond is called once per simulated second until the command exits */
 async function run(fleet: SimulatedFleet, line: string, everySecond?: (second: number) => unknown) {
   const command = fleet.begin(line);
   let seconds = 0;

@@ -1,4 +1,4 @@
-/** Adds nodes to a simulated cluster, and lets them stop reporting. @module */
+/** Adds nodes to a simulated cluster, and marks them as lost, as if their kubelets had stopped reporting. @module */
 import { builtinResource } from "../../../shared/api/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 

@@ -150,8 +150,8 @@ class Invariants {
     if (id !== "Secret/password") return;
     const password = getField(current, "data", "value");
     const before = getField(previous, "data", "value");
-    // The password may return to an earlier value after a commit has set it to "rotated". That happens when such a
-    // commit fails and is reverted.
+    // Allow the password to change from "rotated" back to an earlier value. That happens when a commit sets it to
+    // "rotated", fails, and is reverted.
     const isRestored = before === btoa("rotated") && this.pastPasswords.has(password);
     if (previous && password !== before && !isRestored && !this.requestedPasswords.has(password)) {
       this.violations.push("the password changed");

@@ -73,8 +73,8 @@ export function readState(
   unverified?: number,
 ): Claim[] {
   if (words[0] !== "Ready") return [];
-  // An observe-only Release neither rolls out nor prunes, so `Ready` does not imply that it has. It only means that the
-  // live objects match the rendered manifests.
+  // For an observe-only Release, `Ready` only means that the live objects match the rendered manifests. Such a Release
+  // neither rolls out nor prunes.
   const isObserving = words.includes("Observed");
   const says = READY.filter((statement) => !isObserving || statement !== "rolledOut");
   if (!words.includes("Pinned")) says.push("unpinned");

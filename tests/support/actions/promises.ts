@@ -13,8 +13,8 @@ import { eventually } from "../base/mod.ts";
 
 export interface UserAction {
   /**
-   * What the action is performed on. `Step` is a ReleaseSet whose only promotion step needs an approval. `Set` is a
-   * ReleaseSet that needs no approval.
+   * The target of the action. `Step` is a ReleaseSet whose only promotion step needs an approval. `Set` is a ReleaseSet
+   * that needs no approval.
    */
   target: "Release" | "Step" | "Set";
   /**
@@ -23,17 +23,17 @@ export interface UserAction {
   command: string;
   button: string;
   /**
-   * The version that the cluster has after the action. Normally it has version 2 before, which has one object more than
-   * version 1. Version 3, if committed, is waiting to be deployed.
+   * The version that the cluster runs after the action. Version 2 has one more object than version 1. Version 3 is a
+   * pending commit that the action lets through.
    */
   to: "1" | "2" | "3";
   /**
-   * `spec` is a patch of the Release's spec, and `after` is a command that runs before the action. They make version 3,
-   * or a prune, wait for the action.
+   * `spec` and `after` create the block that the action lifts, such as a pause that holds back version 3. `spec` is a
+   * patch of the Release's spec. `after` is a command that runs first, so the action comes after it.
    */
   spec?: object;
   after?: string;
-  /** The version that the cluster has before the action, unless that is 2. */
+  /** The version that the cluster runs before the action. The default is 2. */
   from?: "1";
 }
 
@@ -249,8 +249,8 @@ class Application {
     assert.equal(promises("deletes", "added"), added === undefined, promise);
     assert.equal(promises("reverts", "static"), isEdited, promise);
     assert.equal(await this.#read(`${name}-static`, "owner"), "git");
-    // The preview must show the diff if the action changes the version. The exception is version 3 while something else
-    // still blocks it (`cause`).
+    // The preview must show the diff if the action changes the version. It may omit the diff to version 3 if the
+    // starting state, such as a paused Cluster, still blocks that version.
     if (action.to !== (action.from ?? "2") && (action.to === "1" || !cause)) {
       assert.match(promise, new RegExp(`(^\\s*|\\t)\\+ .*version: .?${action.to}`, "m"));
     }

@@ -1,4 +1,4 @@
-/** Argo CD's kind Application, for a cluster on which the test plays Argo CD. @module */
+/** Installs the CRD of Argo CD's Application, for tests that imitate Argo CD. @module */
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 
 export const APPLICATIONS: Resource = {

@@ -64,8 +64,8 @@ export class DeployedByTool {
 }
 
 /**
- * Registers a test in which a Release named `c1` follows the repository `followed`. Each render of a chart gets new
- * random values.
+ * Registers a test in which a root Release named `c1` follows the repository `followed`. A chart gets new random values
+ * each time Convoy renders it.
  */
 export function testDeployed(name: string, followed: Followed, run: (tool: DeployedByTool) => Promise<void>): void {
   Deno.test(name, async () => {

@@ -1,6 +1,6 @@
 /**
- * Starts Convoy and a cluster with the CRDs of Argo CD or Flux. Every command that runs through it is checked not to
- * print a private value, such as a password that exists only on the cluster.
+ * Starts Convoy and a cluster with the CRDs of Argo CD or Flux. The helper `convoy` runs a command, and fails if the
+ * output contains a private value, such as a password that exists only on the cluster.
  * @module
  */
 import assert from "node:assert/strict";

@@ -16,7 +16,7 @@ const DESTINATION = { server: LOCAL, namespace: "default" };
 const AUTOMATED_POINTER = "/spec/syncPolicy/automated";
 /**
  * Matches a patch with which `convoy switch` only extends its deadline, `until`, in the annotation
- * `convoy.kumodo.io/switch`. Such patches are not counted as writes.
+ * `convoy.kumodo.io/switch`. `execute` does not count such patches toward its limit on writes.
  */
 const RENEWAL =
   /^\{"metadata":\{"resourceVersion":"\d+","annotations":\{"convoy.kumodo.io\/switch":"(\\.|[^"])*"\}\}\}$/;
@@ -113,7 +113,8 @@ export class SimulatedParents {
     while (command.output === undefined) {
       await this.onTick?.();
       await this.reconcile();
-      // Once the command's writes are cut off, it only waits for its timeouts, so time can advance in larger steps.
+      // After `limit` writes, all requests of the command fail. It then only waits for its timeouts, so time can
+      // advance in larger steps.
       await this.fleet.run(writes.length >= limit ? 15 : 1);
     }
     return { code: command.code!, output: command.output };

@@ -5,7 +5,7 @@ import { equalJson, isObject, type JsonObject } from "../../../../shared/base/js
 import type { Permission } from "../permissions.ts";
 
 /**
- * Returns the permissions that a user needs to write a Notification that posts plans on pull requests. Plans contain
+ * Returns the permissions required to create or update a Notification that posts plans on pull requests. Plans contain
  * diffs, so the user needs `get` on `releases/diff` in each namespace whose plans are posted. An update needs no
  * permission if it leaves `type`, `secretRef` and `commitStatus` unchanged.
  */

@@ -37,8 +37,8 @@ export interface ListOptions<T> {
   skip?: boolean;
   format?: ListFormat<T>;
   /**
-   * Marks a list as less important: over HTTP/1.1, it is polled instead of watched. Browsers allow only six such
-   * connections per server, so watches take turns to use them, and one more watch would delay the others.
+   * Marks a list as less important. Over HTTP/1.1, such a list is polled instead of watched. Browsers allow only six
+   * HTTP/1.1 connections per server. All watches share them, so one more watch would delay the others.
    */
   isSecondary?: boolean;
   /** Lists again whenever this value changes. */

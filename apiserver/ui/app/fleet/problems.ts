@@ -1,4 +1,7 @@
-/** Finds the problems that the Fleet page lists, and loads the objects that this needs besides the Releases. @module */
+/**
+ * Finds the problems that the Fleet page lists. Also loads the related objects, such as Clusters and sources.
+ * @module
+ */
 import { useMemo } from "preact/hooks";
 import type { ReleaseInventory, ReleaseSet } from "../../../../shared/api/mod.ts";
 import { NOTIFICATIONS } from "../../../../shared/api/browser/mod.ts";
@@ -16,11 +19,11 @@ import { SET_LABEL } from "./applications.ts";
 import { CHILD_FAILING, type FleetApplication, type FleetRelease } from "./model.ts";
 
 /**
- * The maximum number of ReleaseInventories to load, at one request each. They are loaded for Releases that apply other
- * Releases, to find out which of those children cause a problem.
+ * The maximum number of ReleaseInventories to load. Each takes one request. The page loads the inventory of a parent
+ * Release (one that applies other Releases) to find out which of its children cause a problem.
  */
 const MAX_PARENTS = 30;
-/** Matches a set's name that was shortened to fit in a label. Such a name ends with a digest. */
+/** Matches a ReleaseSet's name that was shortened to fit in a Kubernetes label. Such a name ends with a digest. */
 const SHORTENED_NAME = /^.{40,}-[0-9a-f]{10}$/;
 
 /** The inputs of {@link findProblems} other than the Releases. The Fleet page's filters do not apply to them. */
@@ -78,7 +81,10 @@ export function findProblems(
   });
 }
 
-/** Returns the applications and the Releases that have the problem or are affected by it. */
+/**
+ * Returns the applications that have the problem or are affected by it. If their ReleaseSet has the problem or is
+ * affected, they keep all their Releases. Otherwise, they keep only the Releases that have it or are affected.
+ */
 export function filterByProblem(applications: readonly FleetApplication[], problem: Problem): FleetApplication[] {
   const keys = new Set(
     [...problem.objects, ...problem.affected].map((one) => `${one.kind} ${toKey({ metadata: one })}`),
@@ -95,8 +101,8 @@ export function isRepeatingParent(release: FleetRelease, { repeatingParents }: P
 }
 
 /**
- * Returns the applications with adjusted states for display. If a Release fails only because a Release or ReleaseSet
- * that it applies fails, its state becomes Waiting. The failure is then shown once, where it occurs.
+ * Shows a parent Release as Waiting instead of Failing if it fails only because a child fails. A child is a Release or
+ * ReleaseSet that the parent applies. The page then shows each failure once, on the child.
  */
 export function markFailingParents(applications: readonly FleetApplication[], list: ProblemList): FleetApplication[] {
   const isRepeating = (release: FleetRelease): boolean =>

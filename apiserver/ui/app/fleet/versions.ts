@@ -26,7 +26,7 @@ export interface RowVersions {
 type Tags = Map<string, string>;
 
 const CHART = "chart ";
-/** A version label names at most this many images that share a tag. With more, it reads like `1.5 (3 images)`. */
+/** If more than this many images share one tag, a version label shows their count instead: `1.5 (3 images)`. */
 const MAX_NAMED = 2;
 const rows = new WeakMap<Line, RowVersions>();
 
@@ -45,8 +45,8 @@ function compare(releases: FleetRelease[]): RowVersions {
   const differing = names.filter((name) => all.some((tags) => tags.get(name) !== all[0]!.get(name)));
   const shown = differing.length > 0 ? differing : names.filter((name, index) => index === 0 || name === CHART);
   const hasCommonImage = names.some((name) => name !== CHART && all.every((tags) => tags.has(name)));
-  // Take the first image as the application's main image, unless the list has reached its length limit. Such a list may
-  // have been cut, and starts with the most recently changed images instead.
+  // Treat the first image as the application's main image. Choose none if there are MAX_STEP_VERSIONS names or more: a
+  // ReleaseSet truncates its list of images at that length, so the main image may be missing.
   const main = names.length < MAX_STEP_VERSIONS ? names[0] : undefined;
   function toLabel(tags: Tags): string {
     const own = shown.filter((name) => tags.has(name));
@@ -56,8 +56,8 @@ function compare(releases: FleetRelease[]): RowVersions {
     if (own.length > MAX_NAMED && !own.includes(CHART) && new Set(own.map((one) => tags.get(one))).size === 1) {
       return `${tags.get(own[0]!)} (${own.length} images)`;
     }
-    // Show only the tag for the application's main image (`1.5`), and the name too for others (`redis:7`). If this
-    // Release has none of the images in `shown`, fall back to its first image.
+    // Show other images as name and tag (`redis:7`). Show the main image as only its tag (`1.5`), unless the label has
+    // more than MAX_NAMED items. If the Release has none of the images in `shown`, show its first image.
     return own.map((name) => `${name === main && own.length <= MAX_NAMED ? "" : name}${tags.get(name)}`).join(
       ", ",
     ) ||

@@ -20,8 +20,8 @@ import { type FleetApplication, type FleetRelease, TONES } from "../fleet/model.
 
 const SHOWN = 6;
 /**
- * The number of problems that each click on the "N more" button adds to the list. The button does not add all of them,
- * because `ReleaseRemedy` may fetch the Release of each listed problem.
+ * The number of problems that each click on the "N more" button adds to the list. Each listed problem may fetch its
+ * Release, so adding all of them at once could send too many requests.
  */
 const SHOWN_MORE = 30;
 
@@ -32,9 +32,9 @@ export function Causes(
 ): JSX.Element | null {
   const [limit, setLimit] = useState(SHOWN);
   if (problems.length === 0) return null;
-  // Always show the first problem in the state Stale and the first in the state Waiting, even beyond the limit.
-  // Otherwise, a long list of failures could hide that health results are outdated (Stale), or that a rollout needs an
-  // approval or has a crash loop but has not timed out yet (both Waiting).
+  // Always show the first Stale problem and the first Waiting problem, even beyond the limit. Otherwise, a long list of
+  // failures could hide them. Stale means that health results are outdated. Waiting includes a pending approval, and a
+  // crash loop in a rollout that has not timed out yet.
   const kept = ["Stale", "Waiting"].map((wanted) => problems.find(({ state }) => state === wanted));
   const shown = problems.filter((problem, index) => index < limit || kept.includes(problem));
   return (
@@ -105,7 +105,10 @@ function ObjectLink({ object }: { object: ProblemObject }): JSX.Element {
   return page ? <NameLink href={page} name={text} /> : <strong class="truncate">{text}</strong>;
 }
 
-/** Offers a way to fix a problem. An action changes one object, so a problem of several objects gets only a link. */
+/**
+ * Shows a button for an action that fixes the problem. If there is no such action, or if the problem concerns several
+ * objects, shows a link to the first object instead.
+ */
 function Remedy({ problem, applications }: { problem: Problem; applications: FleetApplication[] }): JSX.Element | null {
   const { kind, objects: [first, ...others] } = problem;
   const page = findPage(first!);

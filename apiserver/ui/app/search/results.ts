@@ -61,7 +61,8 @@ export function listResults(
       state: { word: state, tone: TONES[state] },
     };
   }
-  // Offer a commit hash even if the search has not found it, because the commit's page may still have details.
+  // If the query looks like a commit hash, offer it even if the search found no commit. The page for that commit may
+  // still have details.
   const known: CommitInfo[] = commits.length === 0 && isCommitHash(query) ? [{ sha: query }] : commits;
   const ofCommits = known.map(({ sha, subject, author }): SearchResult => ({
     kind: "Commit",

@@ -8,7 +8,7 @@ export interface Identity {
   user: string;
   /** The namespace that the UI selects when it opens. Empty if the user may list Releases in all namespaces. */
   namespace: string;
-  /** The namespaces in which the user may list Releases, if the user may not list them in all namespaces. */
+  /** The namespaces in which the user may list Releases. Filled only if the user lacks cluster-wide access. */
   namespaces: string[];
 }
 

@@ -60,7 +60,10 @@ export async function tryOnCluster<T extends object | undefined>(
   }
 }
 
-/** Prints the changes and the hooks of the rollout that the server has planned. @param planned the result of a dry run */
+/**
+ * Prints the changes and the hooks of the rollout that the server has planned in a dry run.
+ * @param planned the result of the dry run
+ */
 export async function printRequestPreview(
   api: ApiConnection,
   { preview, ...release }: Previewed<Release>,

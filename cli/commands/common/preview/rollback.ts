@@ -35,7 +35,10 @@ export async function previewReleaseReturn(api: ApiConnection, release: Release,
   if (rows.length > 0) io.printError(formatRows(rows));
 }
 
-/** Prints the changes and the hooks of the rollouts that the server has planned. @param planned the result of a dry run */
+/**
+ * Prints the changes and the hooks of the rollouts that the server has planned in a dry run.
+ * @param planned the result of the dry run
+ */
 export async function printSetPreview(
   api: ApiConnection,
   { metadata, preview }: Previewed<ReleaseSet>,

@@ -38,9 +38,9 @@ export async function diffSet(name: string, options: Options, { print, printErro
     }
     const { set, releases } = await awaitSetPreviews(api, key, (set) => resolveOptions(set, options));
     const diff = await collectSetDiff(set, releases, createDiffReader(api, key), resolveOptions(set, options));
-    // A Release with `status.overwrites` waits for the user's approval, because it would change objects that an earlier
-    // Convoy installation has deployed. Report such Releases as a problem, because `diff` misses their changes: their
-    // step is already at the revision, so it appears to have nothing left to deploy.
+    // A Release with `status.overwrites` waits for approval to change objects that an earlier Convoy installation
+    // deployed. The ReleaseSet counts that Release's step as up to date, so `diff` omits these changes. Report the diff
+    // as incomplete.
     const waiting = releases.filter(({ status }) => status?.overwrites).map(({ metadata }) => metadata.name);
     if (waiting.length === 0) return { set, diff };
     const problem = `${formatNames(waiting)} would change the objects of ${LOST_RELEASE}. ` +

@@ -37,8 +37,8 @@ export interface UninstallPlan {
   hooks: UninstallPreview["hooks"] | undefined;
   holds: string[];
   /**
-   * Whether the Release is paused, so that deleting it would uninstall nothing until it is unpaused. It is false unless
-   * the Release is to be deleted together with its objects.
+   * Whether the Release is paused and the command deletes it together with its objects. The pause would then delay the
+   * uninstall.
    */
   isPaused: boolean;
   /** The Releases of its namespace that read values from the deleted objects. */

@@ -12,9 +12,9 @@ export interface ClusterContext extends PlanContext, Uses<"release" | "target" |
   findings: Findings;
   peers: PlannedPeers;
   /**
-   * Describes how the change moves the application, or one above it, from one parent application (such as an app of
-   * apps) to another. It is set only if Argo CD or Flux can uninstall the application, which happens if the old parent
-   * prunes it before the new parent applies it.
+   * Describes a move from one parent application, such as an app of apps, to another. The change moves either this
+   * application or one of its ancestors. The field is set only if Argo CD or Flux can uninstall the application. That
+   * happens if the old parent prunes the moved application before the new parent applies it.
    */
   parentChange?: string | undefined;
 }

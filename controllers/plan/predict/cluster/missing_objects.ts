@@ -58,7 +58,10 @@ export function listProvided(release: Release, objects: readonly Unstructured[])
   return ids;
 }
 
-/** Returns a direct or indirect dependency of the Release whose newest revision cannot be fetched or rendered. */
+/**
+ * Returns a direct or indirect dependency of the Release whose newest revision cannot be fetched or rendered. It skips
+ * the dependencies that the change affects.
+ */
 export function findUnrenderedDependency({ release, fleet }: ClusterContext): Release | undefined {
   const listKeys = (one?: Release): string[] =>
     one?.spec.dependsOn?.map(({ name }) => `${release.metadata.namespace}/${name}`) ?? [];

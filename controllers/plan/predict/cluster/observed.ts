@@ -32,8 +32,8 @@ type RemovalCause = "prune" | "uninstall";
 const TOOL = "the tool that deploys it";
 
 /**
- * Matches the keys of the keep markers that Argo CD or Flux respects, by the kind that deploys the object. A keep
- * marker is an annotation or label that prevents deletion, such as `helm.sh/resource-policy`.
+ * For each Argo CD or Flux kind, patterns that match the keys of the keep markers that it respects. A keep marker is an
+ * annotation or label that prevents deletion, such as `helm.sh/resource-policy`.
  */
 const OWN_MARKERS: Record<string, Record<RemovalCause, RegExp>> = {
   Kustomization: { prune: /^kustomize\./, uninstall: /^kustomize\./ },
@@ -65,7 +65,8 @@ export async function previewObservedRemovals(
       const reason = (isKept ? undefined : explainSetting(release, cause)) ??
         findKeepReason(withOwnMarkers(live, cause, release), cause, release);
       if (reason) return isKept ? {} : { effect: "Keep", reason };
-      // Argo CD and Flux delete an object that moves without waiting for its new owner to take it over.
+      // If the object moves to another application, Argo CD and Flux do not wait for the new owner. They can delete the
+      // object first, so warn about that.
       const successor = peers.findRenderer(key);
       const move = isKept ? parentChange : successor && `it moves to Release ${keyOf(successor)}`;
       const notes = [
@@ -150,8 +151,8 @@ export function isDryRunDenied({ release, target }: ClusterContext, { cause }: O
 }
 
 /**
- * Returns the limitation for a Release whose dry runs were denied. On a read-only Cluster it is only a caveat, because
- * the user has chosen to do without dry runs.
+ * Returns the report entry that says that the Release's dry runs were denied. On a read-only Cluster, the entry is only
+ * a caveat, because the user has chosen to do without dry runs.
  */
 export function describeDeniedDryRuns({ release, clusters }: ClusterContext): Gap {
   if (isReadOnly(clusters.get(clusterKey(release)))) {

@@ -51,8 +51,8 @@ export async function checkPodReferences(
 }
 
 /**
- * Returns a custom resource whose operator may create the Secret or ConfigMap that a Pod refers to, such as an
- * ExternalSecret. It searches that namespace's manifests in the Releases that the planned change affects.
+ * Returns a custom resource, such as an ExternalSecret, whose operator may create the referenced Secret or ConfigMap.
+ * This searches the manifests of the affected Releases, and only in the namespace of the reference.
  */
 function findNearCreator({ peers, shown }: ReportContext, { namespace, name }: Reference): Unstructured | undefined {
   const near = peers.listWith(shown).flatMap(({ release, objects = [] }) =>

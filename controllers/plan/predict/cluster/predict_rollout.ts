@@ -172,8 +172,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
 }
 
 /**
- * Predicts a rollout from the manifests alone, for a cluster that the plan cannot reach. It does not predict what
- * Convoy itself deletes or restarts on that cluster, because that depends on the live objects.
+ * Predicts a rollout from the manifests alone, for a cluster that the plan cannot reach. If Convoy deploys the
+ * application, this predicts no deletions or restarts on that cluster, because they depend on the live objects.
  */
 export async function predictFromManifests(ctx: ClusterContext, rollout: Rollout): Promise<void> {
   const { release, findings } = ctx;
@@ -327,8 +327,8 @@ function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): 
   const { deployed } = rollout;
   const finders = listHiddenRenders(ctx, rollout).map((objects) => ({
     find: createCounterpartFinder(objects),
-    // Mask only the manifests that are deployed now. The manifests from before the change need no mask, because they
-    // are rendered with placeholders for secret values. A placeholder also hides a secret made of plain words.
+    // `findMasked` returns a deployed manifest with its secret values masked. The Render from before the change needs
+    // no masking, because `findShown` already returns its manifests with placeholders for all secret values.
     findMasked: objects === deployed?.objects && objects !== rollout.base?.real
       ? createMaskedFinder(ctx.release, deployed)
       : undefined,
@@ -433,8 +433,9 @@ function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview):
 }
 
 /**
- * Returns a message if the Release's first rollout will wait for a manual sync. It waits if it would change the
- * cluster, and one of its objects is still labeled as owned by a Release that no longer exists in Convoy's API server.
+ * Returns a message if the Release's first rollout will wait for a manual sync. It waits if both of these hold:
+ * - The rollout would change the cluster.
+ * - The owner label of a live object names a Release that no longer exists in Convoy's API server.
  */
 function describeOverwrites({ release }: ClusterContext, results: readonly ObjectPreview[]): string | undefined {
   if (activeRender(release.status)) return undefined;

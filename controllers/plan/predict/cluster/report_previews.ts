@@ -184,9 +184,11 @@ async function findDoubt(ctx: ReportContext & Surroundings, preview: CheckedPrev
 }
 
 /**
- * Whether all of the `fields` have values that may differ from those of the real rollout, such as placeholders. If even
- * one field has its real value, the plan can trust a dry run that rejects or recreates the object because of these
- * fields. Without `fields`, it checks the object as a whole.
+ * Whether the dry run used a stand-in, such as a placeholder for a secret, for every one of the `fields`. Without
+ * `fields`, this checks the object as a whole.
+ *
+ * The `fields` are those that made the dry run reject or recreate the object. If at least one had its real value, the
+ * plan trusts the dry run's result.
  */
 async function areApproximate(ctx: ReportContext, key: EntryKey, fields: readonly string[] = []): Promise<boolean> {
   for (const field of fields.length > 0 ? fields : [""]) if (!await ctx.isApproximate(key, field)) return false;

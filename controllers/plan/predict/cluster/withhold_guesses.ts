@@ -32,9 +32,7 @@ interface Versions {
   merged: Unstructured;
   /** The manifests that the author of the change may read. */
   shown: (Unstructured | undefined)[];
-  /**
-   * The object's manifest in each Render (snapshot of manifests) that the Release stores, with secret values masked.
-   */
+  /** The object's manifests from the Release's stored Renders that may hold secret values. Those values are masked. */
   masked?: (Unstructured | undefined)[];
   /** The base with its real values. */
   real: Unstructured | undefined;
@@ -52,8 +50,8 @@ const PUBLIC_FIELD = new RegExp(`^/spec/(.*/)?(${
   ].join("|")
 })$`);
 /**
- * Matches the fields whose live values a plan need not keep secret, in a PersistentVolumeClaim or a Namespace that an
- * uninstall has left on the cluster.
+ * Matches the fields whose live values a plan may reveal in a leftover object. A leftover object is a
+ * PersistentVolumeClaim or a Namespace that an uninstall has kept on the cluster.
  */
 const LEFT_FIELD =
   /^\/(metadata\/(labels\/|annotations\/helm\.sh\/resource-policy$)|spec\/(accessModes|resources|storageClassName))/;
@@ -125,9 +123,9 @@ export async function withholdGuesses(
     if (paths.length > 0 && ownership === "own") {
       const { plain, masked } = await (retained ??= loadRetainedRenders(ctx, isPublic));
       const shown = [...versions.shown, ...plain.map((find) => find(merged))];
-      // Treat each Pod annotation that was replaced with `SUBSTITUTE`, typically a checksum, as a guess of a secret
-      // value. The cluster may run other manifests than those from just before the change, so the annotation's real
-      // value may equal the live one although the dry run shows a difference.
+      // The plan has already replaced each value that overwrites a hidden one with the dummy `SUBSTITUTE`. In a Pod
+      // annotation, such as a checksum, the dummy always differs from the live value, although the real value may equal
+      // it. Count these annotations as guesses, so that the plan does not report a false restart.
       const substituted = Object.entries(getPodAnnotations(merged)).filter(([, value]) => value === SUBSTITUTE);
       paths = [
         ...findGuesses({ ...versions, shown, masked: masked.map((find) => find(merged)) }, live),
@@ -198,10 +196,9 @@ function getPodAnnotations(workload: Unstructured): ReturnType<typeof getObject>
 }
 
 /**
- * Loads the Renders (snapshots of manifests) that the Release stores. For each, it returns a function that finds an
- * object's manifest in that Render. A live object can come from any of them, because the cluster can be behind the
- * branch or have an unfinished rollout.
- * @param isPublic whether neither the manifests from before the change nor the deployed ones have secret values. If
+ * Loads the Release's stored Renders. For each Render, it returns a function that finds an object's manifest. A live
+ * object can come from any Render, because the cluster can be behind the branch or have an unfinished rollout.
+ * @param isPublic true if neither the deployed manifests nor those from before the change hold secret values. If it is
  * false, every Render is masked
  */
 async function loadRetainedRenders(
@@ -220,9 +217,12 @@ async function loadRetainedRenders(
 }
 
 /**
- * Returns a function that finds an object's manifest in the Render. The manifest is masked as in a diff, and the values
- * that Helm's `lookup` read from Secrets are masked too. The function finds nothing if masking would be unreliable: the
- * Render was made from other secret data, such as a Secret with Helm values, or does not record which parts to mask.
+ * Returns a function that finds an object's manifest in the Render. The manifest is masked as in a diff. Values that
+ * Helm's `lookup` read from Secrets are masked too.
+ *
+ * The function finds nothing in two cases, because masking would be unreliable:
+ * - The Render has secret inputs besides `lookup`, such as a Secret with Helm values.
+ * - The Render does not record which parts to mask.
  */
 export function createMaskedFinder(release: Release, render: StoredRender): Finder {
   const records = [render.hiddenSpans, ...render.lookedUpSecrets ? [render.lookupSpans] : []];
@@ -237,9 +237,9 @@ export function createMaskedFinder(release: Release, render: StoredRender): Find
 }
 
 /**
- * Returns the paths of the fields in which the change overwrites a hidden value. A dry run would tell the change's
- * author whether the new value equals the hidden one, and so confirm a guess of it. A live value counts as hidden if it
- * is in no manifest that the author may read, no matter who has set it.
+ * Returns the paths of the fields in which the change overwrites a hidden value. A live value is hidden unless it
+ * appears in a manifest that the change's author may read. It does not matter who set the value. A dry run of such a
+ * field would let the author test a guess, because it shows whether the new value equals the hidden one.
  */
 function findGuesses({ merged, shown, masked = [], real }: Versions, live: Unstructured): string[] {
   const listPaths = (from: Unstructured | undefined, to: Unstructured | undefined) =>

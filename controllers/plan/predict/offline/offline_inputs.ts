@@ -93,8 +93,8 @@ function invent(release: Release, reference: Reference, key: string, placeholder
   }
   placeholders.keys.add(`the values in ${title}`);
   placeholders.hasUntracedInputs = true;
-  // Flag the missing values only if the change starts to read them. If they were read before the change too, the render
-  // without the change has shown that the chart works without them.
+  // Flag the values as missing only if the change starts to read them. If the Release already read them, the plan has
+  // rendered the chart from before the change with `{}` too, so the chart does not need them.
   placeholders.lacksInputs ||= !placeholders.isReviewed(title);
   return "{}";
 }

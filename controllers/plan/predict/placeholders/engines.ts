@@ -7,19 +7,19 @@ import type { Placeholders } from "./placeholders.ts";
 
 /**
  * How a render treats generated values, which are the results of functions such as `randAlphaNum`.
- * - `Fixed`: they are the same before and after the merge, and on every cluster.
- * - `Fresh`: all of them are newly generated.
- * - `Renewed`: as in an upgrade, only some are new. The caller passes earlier manifests in `generatedSource`, and the
- * values that an upgrade keeps are copied from those.
+ * - `Fixed`: the functions return constants, so their results are equal in every render.
+ * - `Fresh`: the functions return new random values.
+ * - `Renewed`: as in an upgrade, the render copies some values, such as passwords, from earlier manifests and generates
+ * the rest. The caller passes those manifests in `generatedSource`.
  */
 export type GeneratedValues = "Fixed" | "Fresh" | "Renewed";
 
 /**
- * Wraps the engines so that Helm's `lookup` returns placeholders instead of live data. A lookup that the change adds
- * normally finds nothing.
+ * Wraps the render engines so that Helm's `lookup` returns placeholders instead of live data. A lookup that the change
+ * adds finds nothing, so that the change's author cannot use it to read the cluster.
  * @param generated what functions such as `randAlphaNum` return
  * @param onGenerated called if a manifest has newly generated values
- * @param isKept selects the objects that even an added lookup finds, if it asks for them by name
+ * @param isKept selects exceptions: an added lookup finds such an object if it asks for the object by name
  */
 export function withPlaceholders(
   engines: Engines,

@@ -18,8 +18,8 @@ export class Placeholders {
   /** The states of the SOPS files that the change adds or edits. */
   readonly encryptedFiles = new Set<"Verified" | "Unverified">();
   /**
-   * The ConfigMaps whose data a plan hides, because Git has no manifest for them before or after the merge. Lacking it
-   * on one side is enough, so that a change cannot reveal a ConfigMap's live data by adding a manifest for it.
+   * The ConfigMaps whose data a plan hides. A ConfigMap is hidden unless Git has its manifest both before and after the
+   * merge. A change therefore cannot reveal a ConfigMap's live data by adding a manifest for it.
    */
   readonly privateConfigMaps = new Set<string>();
   /** The objects that lookups have returned, with placeholders. */
@@ -31,8 +31,8 @@ export class Placeholders {
   /** Whether the change reads data that gets no placeholders, and is empty instead. */
   lacksInputs = false;
   /**
-   * Whether a plan without cluster access has omitted values, or has made up a value that is not one of this class's
-   * placeholders. The effect of such inputs cannot be found by searching the output for placeholders.
+   * Whether a plan without cluster access has omitted a value or used an ordinary dummy, such as `{}`. Unlike a
+   * placeholder, such an input leaves no recognizable text in the output, so its effect is unknown.
    */
   hasUntracedInputs = false;
   /** Whether the base can be rendered only with its real values. */
@@ -89,7 +89,7 @@ export class Placeholders {
     return `${number}`;
   }
 
-  /** Replaces the strings and numbers in a value, except those that `isKept` selects. */
+  /** Replaces the strings and numbers in a value with placeholders. It keeps `""`, 0 and whatever `isKept` selects. */
   replaceValue(value: JsonValue, seed: string, key = "", isKept?: IsPublic): JsonValue {
     if (Array.isArray(value)) return value.map((item, i) => this.replaceValue(item, `${seed}/${i}`, key, isKept));
     if (isObject(value)) {

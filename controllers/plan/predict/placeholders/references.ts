@@ -39,9 +39,11 @@ export function readRealData(side: ReleaseSide): ReplaceData {
 
 /**
  * Returns a function that replaces the data of Secrets with placeholders when a render reads them. It also replaces the
- * data of a ConfigMap, unless the change supplies that data, in two cases:
+ * data of a ConfigMap in two cases:
  * - The ConfigMap is in `placeholders.privateConfigMaps`.
  * - The ConfigMap is on the target cluster, and was not read before the change.
+ *
+ * If the change itself supplies a ConfigMap's data, that data is never replaced.
  */
 export function readWithPlaceholders(side: ReleaseSide, placeholders: Placeholders): ReplaceData {
   const { release } = side;

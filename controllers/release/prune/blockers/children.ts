@@ -24,8 +24,8 @@ export async function findBlockingChildren(
       !isContainerKind({ apiVersion: apiVersionOf({ group, version }), kind })
     );
     const ids = new Set(exclusive.map(entryId));
-    // Check every Release that would take over the removed Release's objects, not only the first. If A is renamed to B
-    // and then to C, the first one for A's objects is B, which is itself being removed.
+    // Check every Release that would take over the removed Release's objects, not only the first. For example, A is
+    // renamed to B and then to C. B is the first candidate for A's objects, but B is being removed too.
     for (const { release: receiver, has } of await listReceivers(child.peers, child.release, exclusive)) {
       if (!ids.values().some(has)) continue;
       const taken = keyOf(receiver) === keyOf(ctx.release) && awaited.find(({ id }) => ids.has(id) && has(id));

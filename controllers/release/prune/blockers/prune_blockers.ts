@@ -162,8 +162,8 @@ async function removeBlockers(
     desired: items,
   };
   const changes = await decidePrune(ctx, stale);
-  // A removed Release may have to keep some objects until a later wave of this rollout applies their new owner. Mark
-  // its deletion as postponed, which makes it pass its other objects to their new owners in the meantime.
+  // A removed child Release cannot be deleted yet if a later wave of this rollout applies the new owner of some of its
+  // objects. Annotate the child with a postponed deletion. That makes it hand over its other objects in the meantime.
   const giving = [...new Set([...blocked.values()].flat())].flatMap((entry) => {
     const change = changes.get(entry);
     const child = change?.action === "Wait" && change.givingChild;

@@ -60,8 +60,8 @@ export async function fetchChange(
       return { commit, merged: await sides.storeMerged({ name: isFixed ? head.name : followed.name, commit }, base) };
     };
     const wasPartial = remote.isPartial;
-    // If the server refuses to send single files, the repository is fetched again in full. That discards the merge
-    // commit that was created locally, so the merge is then repeated.
+    // `remote` is a partial clone that downloads files on demand. If the server refuses such a download, `remote`
+    // fetches the whole repository again. That discards the local merge commit, so repeat the merge.
     const { commit, merged } = await storeMerge()
       .catch((error) => wasPartial && !remote.isPartial ? storeMerge() : Promise.reject(error));
     const result = {

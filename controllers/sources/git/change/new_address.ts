@@ -3,8 +3,8 @@ import { printable, type SourceFailure } from "../../common/mod.ts";
 import { toApiHost } from "../../registry/mod.ts";
 
 /**
- * Returns the failure for a URL that a planned change introduces. A plan does not contact such a URL, because no source
- * uses it yet. If the configured list of allowed hosts forbids the URL anyway, the failure says that instead.
+ * Returns the failure for a URL that a planned change introduces. The message says that a plan does not contact the
+ * URL, because no source uses it yet. If the list of allowed hosts also forbids the URL, the message gives that reason.
  */
 export function newAddressFailure(url: string): SourceFailure {
   try {

@@ -24,15 +24,19 @@ export interface Finding {
   isHold?: boolean | undefined;
   /** Whether this finding only repeats or follows from another finding, so that lists hide it by default. */
   isEffect?: boolean | undefined;
-  /** Findings with the same object kind, state, reason and signature are grouped as one problem. */
+  /**
+   * The part of the grouping key that identifies the cause, such as the message with the Release's name masked.
+   * Findings form one problem if this value and their object kind, state, reason and origin are equal.
+   */
   signature: string;
   /** Set if this finding is an effect of another object's finding. It matches an entry of that finding's `explains`. */
   causedBy?: string | undefined;
   explains?: string[] | undefined;
   /**
-   * Set in a health finding of a Release that applies other Releases or ReleaseSets: how many of these children make it
-   * fail or wait. It is `Inventory` if the Release also applies objects to a cluster. Its status then counts both kinds
-   * together, so the children must be counted in its ReleaseInventory.
+   * For a finding about health or a rollout, the number of children that are failing or still progressing. A child is a
+   * Release or ReleaseSet that this Release applies.
+   * The value is `Inventory` if the Release also applies objects to a cluster. The counts in its status then include
+   * those objects, so the caller must count the children in the ReleaseInventory.
    */
   children?: number | "Inventory" | undefined;
 }

@@ -62,7 +62,7 @@ export interface ProblemList {
    * repeats another one.
    */
   problems: Problem[];
-  /** The Releases, as NAMESPACE/NAME, that fail or wait only because Releases or ReleaseSets that they apply do. */
+  /** The Releases, as NAMESPACE/NAME, that fail or wait only because of their child Releases or ReleaseSets. */
   repeatingParents: Set<string>;
 }
 
@@ -174,8 +174,8 @@ function mergeCopies(entries: Entry[]): Entry[] {
 
 /**
  * Avoids listing a problem twice, for a child and for its parent (the Release that applies the child). Sets `isEffect`
- * on a parent's health finding if all children that cause it are listed themselves. Returns the parents whose overall
- * state comes from such a finding.
+ * on a parent's health finding if every child that causes it has a finding of its own. Returns the parents whose
+ * overall state comes from such a health finding.
  */
 function markRepeatingParents(all: readonly Entry[], inventories: ProblemInput["inventories"]): Set<string> {
   const repeating = new Set<string>();
@@ -196,7 +196,7 @@ function markRepeatingParents(all: readonly Entry[], inventories: ProblemInput["
     }
     parent.isEffect = true;
     if (isFailing) parent.message = `It manages ${formatCount(count, "failing object")} of this list`;
-    // Add the parent only if this finding determines its overall state. No other finding of a Release has `explains`.
+    // A Release can have several findings, and only the one that determines its overall state has `explains`.
     if (parent.explains) repeating.add(key);
   }
   return repeating;
@@ -215,8 +215,8 @@ function findRootCause(entry: Entry): Entry | undefined {
 
 /**
  * Groups the entries that have the same cause into problems.
- * @param isOld whether the controller manager is down. Each problem then gets a note that it shows the last result.
- * Problems of Releases get no note, because their findings already say so
+ * @param isOld whether the controller manager is down. If so, each problem gets a note that it may be outdated, except
+ * for the problems of Releases, whose findings already say so
  */
 function groupEntries(all: readonly Entry[], isOld: boolean): Problem[] {
   const effects = new Map<Entry, ProblemObject[]>();
@@ -224,8 +224,9 @@ function groupEntries(all: readonly Entry[], isOld: boolean): Problem[] {
     const root = findRootCause(one);
     if (!root) continue;
     one.isEffect = true;
-    // If a ReleaseSet waits for a failing source, suggest the set's next command instead of `convoy get` for the
-    // source, which would only repeat the error. The set's command leads to a rollback, which works without the source.
+    // If a ReleaseSet waits for a failing source, the source's problem suggests the set's command. That command leads
+    // to a rollback, which works without the source. The source's own command, `convoy get`, would only repeat the
+    // error.
     if (one.reason === "WaitingForSource" && root.next.startsWith("convoy get ")) {
       Object.assign(root, { next: one.next, nextNamespace: one.object.namespace });
     }

@@ -45,7 +45,7 @@ function findCondition({ status }: Reporter, type: string): StoredCondition | un
   return status?.conditions?.find((condition) => condition.type === type);
 }
 
-/** Reports a condition unless it is True for the current spec. */
+/** Returns a finding unless the condition `type` is True for the current spec. A suspended object always gets one. */
 function requireTrue(object: Reporter, type: string): Draft[] {
   const found = findCondition(object, type);
   if (object.spec.suspend) return [{ type, state: "Paused", reason: "Suspended", message: "spec.suspend is true" }];
@@ -72,7 +72,7 @@ function inspectReleaseSet(set: ReleaseSet, now: number): Draft[] {
       summary: finding.state === "Stale" ? undefined : formatShortHeadline(set),
       next: suggested?.command ?? `convoy status releaseset/${name}`,
       nextNamespace: suggested?.namespace,
-      // Hide the finding of a set with `observeOnly`. Its Releases report themselves whether their clusters match Git.
+      // Hide the finding of a set with `observeOnly`, because each of its Releases reports its own comparison with Git.
       isEffect: finding.reason === "ObserveOnly",
       causedBy: findCauseOfWait(set, finding),
       // Do not group these findings across sets, because the user decides about each set's revision separately.
@@ -148,8 +148,8 @@ function inspectSource(source: HelmRegistry): Draft[] {
   });
   const ready = requireTrue(source, "Ready").map((one) => explain(one));
   const [first] = ready;
-  // For a copy of a GitRepository that a ReleaseSet has created to pin a commit, report only failures. The set manages
-  // the copy, so a pause or a wait needs no action from the user.
+  // A ReleaseSet creates and manages copies of a GitRepository to pin commits. A paused or waiting copy needs no action
+  // from the user, so report only the failures of a copy.
   if (annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return ready.filter(({ state }) => state === "Failing");
   if (first?.reason === "RefNotFound") {
     return [{

@@ -22,8 +22,8 @@ export function identifySourceFailure(kind: string, key: string, reason: string,
 }
 
 /**
- * Finds the source failure that the message of a Release or a set quotes, and returns its key from
- * {@link identifySourceFailure}.
+ * If `text`, the message of a Release or a ReleaseSet, quotes the failure of a source, returns a key that identifies
+ * that failure. The key links the message to the source's own finding.
  */
 export function findSourceFailure(text: string, namespace: string | undefined): string | undefined {
   const found = parseSourceFailure(text);

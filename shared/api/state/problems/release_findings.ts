@@ -104,8 +104,8 @@ export function inspectRelease(state: ReleaseState, overview: Overview = summari
 }
 
 /**
- * Returns the findings as JSON for a cell of a Table response, without their suggested commands. It omits the findings
- * with `isEffect`, and the one that merely says that the Release only observes.
+ * Returns the findings as JSON for a cell of a Table response, without their suggested commands. Omits the findings
+ * with `isEffect`. Also omits the hold `Observed`, which just says that the Release has `spec.observeOnly`.
  */
 export function formatFindings(state: ReleaseState): string | null {
   const findings = inspectRelease(state).filter(({ isEffect, isHold, reason }) =>
@@ -115,8 +115,8 @@ export function formatFindings(state: ReleaseState): string | null {
 }
 
 /**
- * Returns the cause of the overall state, and then the independent problems that this cause would hide, such as a
- * crashing Pod during an outage of Git.
+ * Returns the cause of the overall state, followed by the Release's unrelated problems. For example, if the cause is an
+ * outage of Git, a crashing Pod is listed too.
  */
 function listCauses(state: ReleaseState, { overall, cause }: Overview): Cause[] {
   if (!cause) return [];
@@ -133,8 +133,8 @@ function listCauses(state: ReleaseState, { overall, cause }: Overview): Cause[] 
     getFailureStage(cause.reason) === "Rollout" || isRollbackReason(cause.reason);
   const isRunning = state.mode === "Observe" || (state.mode === "Manage" && !state.holds.includes("Stopped"));
   if (!isAboutObjects && isRunning) {
-    // If the newest change cannot be rendered, report only that error, and not an earlier failed rollout or the objects
-    // that this rollout left missing. The newest change replaces the one that failed.
+    // If the newest change cannot be rendered, do not report an earlier failed rollout or missing objects. The newest
+    // change replaces the one that failed, so its render error is what the user has to fix.
     const isReplaced = cause.reason === "RenderFailed" || cause.reason === "EmptyRender";
     const isUnhealthy = healthy?.status === "False" && overall !== "Uncompared" &&
       !(isReplaced && state.release.status?.healthSummary?.degraded === 0);
@@ -171,8 +171,8 @@ function describeCause(releaseState: ReleaseState, { state, condition }: Cause):
     return { ...finding, summary: formatStaleness(staleness).join(". "), next: "convoy check" };
   }
   if (reason === "Outdated") return { ...finding, summary: "The spec has changed since the last result" };
-  // Blame a connection error in the message on this Release's Cluster only if the error is its own. A Release that
-  // applies other Releases, or waits for them, can quote their errors, which may be about another Cluster.
+  // Blame a connection error on this Release's Cluster, unless the error may come from another Release. A message can
+  // quote the error of a child Release or of a dependency, and that Release may use another Cluster.
   const isOwn = !spec.hub && !reasonHas(reason, "waitsForReleases");
   if (reason === "ClusterUnreachable" || (isOwn && parseConnectionError(message))) {
     return { ...finding, summary: describeClusterOutage(spec.cluster.name, message), causedBy: `Cluster ${cluster}` };

@@ -146,19 +146,20 @@ export function listShownSources(revision: SetRevisionStatus | undefined): NonNu
 }
 
 /**
- * Where a revision is displayed. A revision can belong to several commits, and this selects one of them (see
- * {@link listNamingSources}).
- * - A number: as what that step runs or is rolled back to.
- * - `Deployed`: as what an unspecified step runs or is rolled back to.
- * - A history entry: as the subject of that rollout.
- * - Undefined: on its own, in which case its newest commit is shown.
+ * The context in which a revision is displayed. A Git revert can give one revision two commits, and the context decides
+ * which of them is shown (see {@link listNamingSources}).
+ * - A number: the step with that number runs the revision, or is being rolled back to it.
+ * - `Deployed`: an unspecified step runs the revision, or is being rolled back to it.
+ * - A history entry: the revision is shown as part of that rollout.
+ * - Undefined: there is no context, so the revision's newest commit is shown.
  */
 export type RevisionPlace = number | "Deployed" | SetHistoryEntry | undefined;
 
 /**
- * Returns the source commits to show for a revision of a ReleaseSet. One revision can have two commits: if commit C
- * reverts B, it restores the content of A, and the set reuses A's revision. Where the revision is deployed, this
- * returns A, from which it was rendered. Where it waits, is being promoted or has failed, this returns C.
+ * Returns the source commits to show for a revision of a ReleaseSet. One revision can have two commits. For example,
+ * commit C reverts B and so restores the content of A. The set then reuses the revision of A.
+ * - If `place` shows the revision as deployed, this returns A, because the manifests were rendered from A.
+ * - If `place` shows the revision as waiting, being promoted or failed, this returns C.
  */
 export function listNamingSources(
   set: Pick<ReleaseSet, "status">,

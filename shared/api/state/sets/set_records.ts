@@ -5,8 +5,8 @@ import { SET_ROLLOUT } from "../../metadata_keys.ts";
 import { parseStepRevision, type StepPin } from "./promotion.ts";
 
 /**
- * How many revisions that have passed on a cluster are remembered as rollback targets. Revisions that deploy the same
- * content to that cluster count as one.
+ * The maximum number of successful revisions that a set remembers for a cluster, as rollback targets. Revisions count
+ * as one if they deploy the same content to that cluster.
  */
 export const MAX_PASSES = 5;
 

@@ -35,14 +35,13 @@ interface Return {
 }
 
 /**
- * Plans to undo the last change that reached the clusters. Each cluster that got the change returns to the last
- * different version that succeeded on that cluster, so a second rollback goes one version further back. If no rollback
- * is possible, returns a string that explains why.
- *
+ * Plans to undo the last change that reached the clusters. Each affected cluster returns to its previous successful
+ * version, so a second rollback goes one version further back. If no rollback is possible, returns a string that
+ * explains why.
  * @param step the step to roll back. By default, all steps
  * @param now in ms since the epoch
- * @param revision the revision to return to. If it equals the default target, which clients send after a preview, the
- * result is the default plan. In that plan, a step that never ran the revision returns to an older one
+ * @param revision the revision to return to. A client previews a rollback without this parameter. If it then passes the
+ * preview's target, it gets the previewed plan, in which a step that never ran the target returns to an older revision
  * @param isExact whether the user has chosen `revision` explicitly. The rollback is then refused if it would return a
  * step to a revision that has never succeeded there
  */
@@ -127,8 +126,8 @@ function planNamedReturn(
     const pin = listActivePins(set, now).find((pin) => pin.step === step);
     const current = pin?.revision ?? listSteps(set)[step - 1]?.revision;
     const pass = findLatestPass(members.map(({ passed }) => passed.find((one) => one.revision === revision)));
-    // The step is past `revision` if it runs a newer one, or if `revision` passed there earlier. The second test is
-    // needed because a Git revert that restores `revision` makes it the set's newest revision again.
+    // A step is past `revision` if it runs a newer revision, or if it runs another one after `revision` succeeded
+    // there. The second case arises when a Git revert restores `revision`, and so makes it the newest one again.
     const isPast = current !== revision && (pass !== undefined || isNewerRevision(set, current, revision));
     if (members.length === 0) rollback.pins.push({ step, revision });
     else if (!isPast) {
@@ -160,8 +159,9 @@ function isRetained(set: SetState, pass: PassedContent | undefined): boolean {
 }
 
 /**
- * Returns the rollback target of each group of clusters: the latest content that first passed there with a revision
- * whose sequence number is at most `sequence`. Omits a group if its target is no longer stored.
+ * Returns the rollback target of each group of clusters: the latest content that has succeeded on the group. Content
+ * that first succeeded in a revision whose sequence number is above `sequence` does not count. Omits a group if it has
+ * no target, or if the target is no longer stored.
  */
 function listReturns(set: SetState, members: readonly Position[], sequence: number): Return[] {
   return members.flatMap(({ record, passed, previous }) => {
@@ -179,9 +179,9 @@ function addPin(rollback: SetRollback, pin: SetRollback["pins"][number], own: re
 }
 
 /**
- * Returns the precondition `from` of a rollback: a comma-separated list with the revision of each step that has
- * clusters. For a pinned step, that is the pin's revision.
- * @param step by default all steps
+ * Returns the value for the field `from` of a rollback request, which guards against concurrent changes. The value
+ * lists the current revision of each step, separated by commas. A pinned step contributes its pin's revision.
+ * @param step the only step to list. By default, all steps that have clusters are listed
  */
 export function formatRollbackOrigin(set: SetState, step: number | undefined, now: number): string | undefined {
   const pins = listActivePins(set, now);
@@ -189,7 +189,10 @@ export function formatRollbackOrigin(set: SetState, step: number | undefined, no
     .map((status) => (pins.find((pin) => pin.step === status.step) ?? status).revision).join() || undefined;
 }
 
-/** Says which revision each of these steps runs or is pinned to, and who has pinned it or rolled it back, if anyone. */
+/**
+ * Describes the current revision of each of these steps. For a pinned step, it names the pin's revision, and the user
+ * who pinned the step or rolled it back.
+ */
 export function describeRunning(set: SetState, steps: readonly number[], now: number): string {
   const pins = listActivePins(set, now);
   const shown = listSteps(set).filter(({ step, ownClusters }) => steps.includes(step) && ownClusters !== 0);
@@ -206,7 +209,7 @@ export function describeRunning(set: SetState, steps: readonly number[], now: nu
   }).join(". ");
 }
 
-/** Whether the pin is a rollback that has neither reached all clusters of its step nor failed. */
+/** Whether the pin belongs to a rollback that is still pending or in progress. A failed rollback counts as finished. */
 export function isUnfinishedRollback(set: SetState, { step, revision, rollbackTo }: StepPin): boolean {
   return rollbackTo !== undefined && (listSteps(set)[step - 1]?.revision !== revision ||
     set.status?.history?.findLast((entry) => entry.step === step)?.result === "Progressing");

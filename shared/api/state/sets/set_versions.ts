@@ -17,7 +17,8 @@ export interface SetVersion {
 }
 
 /**
- * Returns the set's versions, newest first. Omits the oldest ones if they never reached a cluster and no longer can.
+ * Returns the set's versions, newest first. Omits the oldest versions if they failed or were superseded before they
+ * reached a cluster.
  */
 export function listSetVersions(set: ReleaseSet): SetVersion[] {
   const { revisions = [], history = [] } = set.status ?? {};
@@ -26,14 +27,14 @@ export function listSetVersions(set: ReleaseSet): SetVersion[] {
     const { createdAt: time, original } = revision;
     const steps = shown.filter((status) => status.revision === revision.revision);
     const name = (place?: "Deployed"): string => summarizeRevision(set, revision.revision, place).version;
-    // List a restored revision twice only if its two commits differ. They are the same if a user restored it by undoing
-    // an edit of the set's spec, instead of by a Git revert.
+    // List a restored revision twice only if the original and the restoration have different commits. A Git revert adds
+    // a commit, but undoing an edit of the set's spec does not.
     return original && name("Deployed") !== name()
       ? [{ revision, time, steps: [] }, { revision, place: "Deployed", time: original.createdAt, steps }]
       : [{ revision, time, steps }];
   }).sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
-  // Omit the failed versions from before the first real deployment. If a set is created before its files are pushed, it
-  // first fails at whichever commit is the newest, and that commit has nothing to do with the application.
+  // Drop the oldest versions that never reached a cluster. For example, a set that is created before its files are
+  // pushed first fails at the branch's newest commit. That commit has nothing to do with the application.
   const hasExisted = ({ revision: { revision: id, passedSteps }, steps }: SetVersion): boolean =>
     passedSteps > 0 || steps.length > 0 ||
     shown.some(({ nextRevision, failedRevision }) => id === nextRevision || id === failedRevision) ||

@@ -27,8 +27,8 @@ export interface StoppedChange {
   cause: "Unrendered" | "Failed" | "Withdrawn" | NonNullable<SetHistoryEntry["stall"]>;
   revision: string;
   /**
-   * The step in which the revision got stuck. It precedes the step that was passed to {@link findStoppedChange}, except
-   * that with the cause `Unrendered` it can be that same step.
+   * The step in which the revision got stuck. It normally precedes the step that was passed to
+   * {@link findStoppedChange}. If `cause` is `Unrendered`, it can also be that step itself.
    */
   step: number;
 }

@@ -58,8 +58,8 @@ export function sharesObject(manifest: Unstructured, live: Unstructured): boolea
 }
 
 /**
- * Whether unknown fields are dropped with a warning instead of failing the apply. That is the case with the sync option
- * `Validate=false`, and for a converted Release if Argo CD or Flux may apply the object client-side.
+ * Whether unknown fields are dropped with a warning instead of failing the apply. The sync option `Validate=false`
+ * allows that. A converted Release also allows it if Argo CD or Flux may use a client-side apply for the object.
  */
 export function allowsUnknownFields(manifest: Unstructured, { spec: { convertedFrom: origin } }: Release): boolean {
   const options = syncOptions(manifest);

@@ -20,8 +20,8 @@ const MAX_SCHEMAS = 20;
 const schemas = new WeakMap<KubeClient, LRUCache<string, SchemaNode>>();
 
 /**
- * Returns `merged`, which is the live object with the manifest merged in, as the server would store it. Returns
- * undefined if `merged` already equals `live`, or if its kind has no readable CustomResourceDefinition.
+ * Estimates how the server would store `merged`, which is the live object with the manifest merged in. Returns
+ * undefined if `merged` already equals `live`, or if the kind's CustomResourceDefinition cannot be read.
  * @param options.dropsUnknown whether to remove the fields that the schema lacks. Pass false if the real apply would
  * fail on them, so that they show up as a difference from `live`
  */
@@ -36,8 +36,8 @@ export async function estimateCustomResult(
   const id = `${resource.plural}.${resource.group}/${resource.version}`;
   const cached = cache.get(id);
   const estimate = cached && normalize(cached, merged, dropsUnknown);
-  // Use the result from the cached schema only if it shows no difference and no dropped field. Otherwise read the CRD
-  // again, because an outdated schema could be the cause.
+  // Trust the cached schema only if its result equals `live` and drops no field. Otherwise, read the CRD again, because
+  // an outdated schema could cause a false difference.
   if (estimate?.dropped.length === 0 && hasSameContent(estimate.result, live)) return estimate;
   const source = await readCrdSchema(client, resource, signal);
   const schema = source && compileSchema(source as OpenApiSchema);

@@ -3,11 +3,10 @@ import { isObject, type JsonValue } from "../../../base/json/mod.ts";
 import { getField } from "../../../base/json_fields/mod.ts";
 
 /**
- * Returns `merged`, the predicted result of an apply, but keeps each string of `live` that differs from it only by
- * lacking the final line break.
- *
- * Helm 4 drops the line break at the end of a template if it runs with a post-renderer, as it does in Flux. Convoy
- * reproduces that if it can read Helm's release Secret. Without that permission, it would report a false difference.
+ * Removes differences in final line breaks from `merged`, the predicted result of an apply. For example, if `merged`
+ * has "a\n" where `live` has "a", the result has "a".
+ * Flux runs Helm 4 with a post-renderer, so Helm drops the line break at the end of a template. Convoy drops it too,
+ * but only if it can read Helm's release Secret. Otherwise, the line break would show up as a false difference.
  */
 export function keepMissingNewlines<T>(merged: T, live: T): T {
   return keep(merged as JsonValue, live as JsonValue) as T;

@@ -24,8 +24,8 @@ import { createObject } from "../write/write.ts";
 
 export type ApplyPreview =
   /**
-   * `immutable` lists the immutable fields that force a recreation, as the cluster's error names them. `changesIgnored`
-   * is set if the apply would write an ignored field, which an ignore rule with `applyChanges` allows.
+   * `immutable` lists the immutable fields that force a recreation. The names come from the cluster's error.
+   * `changesIgnored` is set if the apply would write an ignored field, because its ignore rule has `applyChanges`.
    */
   | ApplyOutcome & { immutable?: string[] | undefined; changesIgnored?: true }
   /** The target rejects reverting another manager's change, such as an expanded claim. `object` has the manifest's values. */
@@ -41,16 +41,16 @@ type PreviewOptions =
      */
     skipsValidation?: boolean;
     /**
-     * If set, a new object is returned as the server would store it, and every rejection of it is thrown. By default,
-     * errors that the rollout itself may resolve, such as a missing namespace, are ignored.
+     * If set, the preview of a new object returns the server's dry-run result, and throws if the server rejects the
+     * object. By default, the preview ignores errors that the rollout may resolve, such as a missing namespace.
      */
     isStrict?: boolean;
   };
 
 /**
- * Returns what an apply would do, using only reads and dry runs. An object that would be updated has the kind `changed`
- * even if no field differs, so compare `object` with `live` to find out. If the Release only observes, or waits to take
- * over another Release's objects (`status.overwrites`), this predicts the result of that takeover.
+ * Returns what an apply would do, using only reads and dry runs. The result can have `kind: "changed"` even if no field
+ * differs, so callers must compare its `object` with its `live`. If the Release only observes, or waits to take over
+ * another Release's objects (`status.overwrites`), this predicts the result of taking over the object.
  * @throws StatusError if the apply would fail, TransportError or TargetError if the cluster is unreachable
  */
 export async function previewApply(

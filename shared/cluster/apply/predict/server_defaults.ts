@@ -64,7 +64,7 @@ const QUANTITY_MAPS: ReadonlySet<string> = new Set(["limits", "requests", "hard"
 /** Fields in which a zero value is stored and differs from no value. The server omits that of most other fields. */
 const KEEPS_ZERO =
   /^(replicas|run[A-Z]|allow[A-Z]|automount|enable|privileged|readOnlyRoot|fsGroup|max[A-Z]|min(Av|Re)|emptyDir|storageClassName|hostUsers|optional)|(Limit|Selector|Seconds|AfterFinished)$/;
-/** Fields that the server omits if they are zero, although they match {@link KEEPS_ZERO}. */
+/** Exceptions to {@link KEEPS_ZERO}: the server omits these fields if they are zero. */
 const OMITS_ZERO: ReadonlySet<string> = new Set(["initialDelaySeconds", "minReadySeconds"]);
 
 /**
@@ -82,7 +82,7 @@ function estimate(merged: JsonValue, live: JsonValue | undefined, field: string)
   const out: JsonObject = {};
   for (const [key, value] of Object.entries(merged)) {
     const current = getField(live, key);
-    // The server returns null for some empty lists, such as the rules of a Role.
+    // Treat a live null like an absent field. The server returns null for some empty lists, such as a Role's rules.
     if (value === null || ((current ?? null) === null && isOmitted(key, value))) continue;
     const isSame = current !== undefined &&
       (value === ""

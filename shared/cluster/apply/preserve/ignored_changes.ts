@@ -8,8 +8,8 @@ import { type ClusterRules, resolveIgnoreRules } from "./policy.ts";
 import { CHANGED_ANNOTATION, preservedPaths } from "./preserved.ts";
 
 /**
- * An object's manifest before and after a change. Both have been normalized by `desiredObject`, but lack the patches
- * that Convoy adds at apply time, such as scaling a suspended workload to zero.
+ * An object's manifest before and after a change. Both have the namespace and the owner label that Convoy adds. They
+ * lack the patches that Convoy adds at apply time, such as scaling a suspended workload to zero.
  */
 export interface ManifestChange {
   before: Unstructured;
@@ -36,9 +36,9 @@ interface Rules {
 }
 
 /**
- * Returns a copy of `live` in which each ignored field with `applyChanges` has the manifest's new value, if that value
- * has changed. Returns undefined if there is no such field. The copy also has {@link CHANGED_ANNOTATION}, which marks
- * the change as applied. A repeated apply therefore does not overwrite a value that was set on the cluster since.
+ * Finds the ignored fields that have `applyChanges` and whose value has changed in the manifest. Returns a copy of
+ * `live` with their new values, or undefined if there are no such fields. The copy also has {@link CHANGED_ANNOTATION},
+ * which marks the change as applied. A repeated apply therefore does not overwrite later edits on the cluster.
  * @param predicted the result of a dry run. If given, the copy is made from it instead, and gets no annotation
  */
 export async function withIgnoredChanges(
@@ -67,7 +67,7 @@ export async function withIgnoredChanges(
   return { ...result, metadata: { ...result.metadata, annotations } };
 }
 
-/** Returns `live` with those differences between `before` and `after` that the rules select. */
+/** Applies the changes from `before` to `after` to a copy of `live`, but only in the fields that `rules` select. */
 function mergeChange(before: Value, after: Value, live: Value, rules: Rules): Value {
   if (rules.applied.length === 0 || covers(rules.kept) || equalJson(before ?? null, after ?? null)) return live;
   const values = [before, after, live].filter((value) => value !== undefined && value !== null);
@@ -105,8 +105,9 @@ function mergeMap(before: Value, after: Value, live: Value, rules: Rules): Value
 }
 
 /**
- * Like {@link mergeChange}, for a list whose items have a `name`, such as `env`. It adds or removes an item only if the
- * whole item is ignored. If only some of an item's fields are ignored, the normal apply adds or removes the item.
+ * Applies the changes from `before` to `after` to a copy of the list `live`. It matches items by `name`, as in `env`.
+ * It adds or removes an item only if the whole item is ignored. If only some of an item's fields are ignored, the
+ * normal apply adds or removes the item.
  */
 function mergeNamedItems(before: JsonValue[], after: JsonValue[], live: JsonValue[], rules: Rules): JsonValue[] {
   const find = (list: JsonValue[], item: JsonValue): Value => list.find((one) => getName(one) === getName(item));

@@ -1,13 +1,13 @@
 /**
- * Removes ignored fields, such as those in `spec.drift.ignore`, from the body of a server-side apply, so that the live
- * object keeps its values for them. Omitting them does not delete them, because Convoy's field manager does not own
- * them (see {@link ../write/managed_fields.ts}).
+ * Removes ignored fields, such as those in `spec.drift.ignore`, from the body of a server-side apply, so that they keep
+ * their live values. Omitting them does not delete them, because Convoy's field manager does not own them (see
+ * {@link ../write/managed_fields.ts}).
  *
  * An ignored field is still sent in three cases:
  * - It is inside a value that the API server replaces as a whole, such as `tolerations`. Its live value is sent.
  * - It is in a list item that the live object lacks. The item is sent as the manifest has it.
- * - It is in a map or list that Convoy owns, and the manifest drops all other entries. Omitting it too would make the
- *   server delete the whole map or list. So its live value is sent once, and Convoy gives up its ownership afterwards.
+ * - Convoy owns the enclosing map or list, and the manifest drops every other entry. If the field were omitted too, the
+ *   server would delete the whole map or list. So the live value is sent once, and Convoy then gives up ownership.
  *
  * @module
  */

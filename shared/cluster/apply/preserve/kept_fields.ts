@@ -49,8 +49,8 @@ export function listKeptFields(live: Unstructured): string[] {
 }
 
 /**
- * Returns a copy of the manifest in which each field that `KEPT_ANNOTATION` lists has its live value. Returns
- * `manifest` itself if no field needs to be replaced.
+ * Returns a copy of the manifest in which the fields that `KEPT_ANNOTATION` lists have their live values. A field is
+ * replaced only if the manifest still has the rejected value. Returns `manifest` itself if no field is replaced.
  */
 export function withKeptFields(manifest: Unstructured, live: Unstructured): Unstructured {
   const paths = [...readRecord(live), ...readRecord(manifest)].flatMap(([pointer, recorded]) => {

@@ -26,7 +26,7 @@ const DEFINES_VERSION =
 /** The top-level fields that a rollback must never leave at their live value, such as the `data` of a ConfigMap. */
 const REQUIRED_SECTIONS: readonly string[] = ["metadata", "status", "data", "binaryData", "type"];
 /**
- * The fields of a CRD that a rejected rollback leaves at their live values, always both. The API server refuses to
+ * If the API server rejects the rollback of a CRD, both of these fields keep their live values. The server refuses to
  * remove a version in which objects were stored, and it needs `spec.conversion` to read those objects.
  */
 const CRD_VERSIONS: readonly FieldPath[] = [["spec", "versions"], ["spec", "conversion"]];
@@ -37,10 +37,13 @@ export function isRefusal(error: unknown): error is StatusError {
 }
 
 /**
- * Tries to rescue a rollback or revert that the API server has rejected. It finds as few fields as possible that must
- * stay at their live values for the server to accept the rest, and returns the manifest with an annotation that lists
- * them. Returns undefined if the apply does not restore earlier values, if the object may be recreated instead, or if
- * no choice of fields makes the server accept the manifest.
+ * Tries to rescue a rollback or revert that the API server has rejected. It leaves as few fields as possible at their
+ * live values, so that the server accepts the rest. Returns the manifest with an annotation that lists those fields.
+ *
+ * Returns undefined in these cases:
+ * - The apply does not restore earlier values.
+ * - The object may be recreated instead.
+ * - The server rejects the manifest even with the live values.
  */
 export async function keepIrreversibleFields(
   apply: Recreation,
@@ -101,8 +104,8 @@ function listNames(list: JsonValue | undefined): string[] | undefined {
 
 function mayKeep(path: FieldPath, next: Unstructured, live: Unstructured): boolean {
   if (REQUIRED_SECTIONS.includes(path[0]!) || (live.apiVersion === "v1" && live.kind === "Pod")) return false;
-  // No field may stay at its live value if `next` has a volume claim template that the live StatefulSet lacks. The
-  // template could not be added, so the Pods of `next` could not mount that volume.
+  // Give up if `next` has a volume claim template that the live StatefulSet lacks. The API server refuses to add a
+  // template, so the Pods of `next` could not mount that volume.
   const claims = listClaimTemplates(live);
   if (listClaimTemplates(next).keys().some((name) => !claims.has(name))) return false;
   return !path.some((key) => DEFINES_VERSION.test(key)) &&

@@ -6,13 +6,13 @@ import { type FieldPath, readPath } from "../preserve/kept_fields.ts";
 /** What a rollout knows about the earlier versions of one object. It is read only if the cluster rejects the apply. */
 export interface Past {
   isRollback: boolean;
-  /** Returns the object's manifests, as `desiredObject` prepares them, in the order of their rollouts. */
+  /** Returns the object's manifests in the order of their rollouts, with the namespace and the owner label set. */
   listVersions(): Promise<{ manifest: Unstructured; hasSucceeded: boolean }[]>;
 }
 
 /**
- * Returns those of `paths` that the apply sets back to an earlier value. In a rollback, that is all of them. Otherwise,
- * a path is included if a successful rollout once deployed the desired value, and a later rollout had a different one.
+ * Filters `paths` to the fields that the apply sets back to an earlier value. In a rollback, all paths qualify.
+ * Otherwise, a path qualifies if a successful rollout once deployed the desired value, and a later rollout changed it.
  */
 export async function selectReturning(
   past: Past,

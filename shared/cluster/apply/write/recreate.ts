@@ -78,12 +78,11 @@ export function mayRecreate(desired: Unstructured, release: Release): true | str
 }
 
 /**
- * Returns true if the object may be deleted and recreated, and otherwise advice for the user. Outside of a rollback,
- * the result is that of {@link mayRecreate}.
- *
- * A rollback must delete no data, so it never recreates a Namespace, a CRD or storage. A PersistentVolumeClaim that is
- * not bound to a volume is an exception. The advice differs too, because the user cannot edit the manifest of a
- * rollback.
+ * Returns true if the object may be deleted and recreated, and otherwise advice for the user. The manifest or the
+ * Release must opt in to recreation.
+ * A rollback must delete no data, so it never recreates a Namespace, a CRD or storage, except for an unbound
+ * PersistentVolumeClaim. The user cannot edit the manifest of a rollback, so the advice is then to annotate the live
+ * object or to commit a new manifest.
  */
 export function checkPermission({ desired, release, options }: Recreation, live: Unstructured): true | string {
   const allowed = mayRecreate(desired, release);
@@ -109,9 +108,9 @@ export function isBuiltIn({ apiVersion, kind }: Unstructured): boolean {
 }
 
 /**
- * Whether the apply reverts an upgrade that was allowed to recreate the object, in which case the revert may recreate
- * it too. That is so if the apply sets all the immutable `fields` back to earlier values, and {@link mayRecreate}
- * accepts the live object.
+ * Whether the apply reverts an upgrade that was allowed to recreate the object. Such a revert may recreate the object
+ * too. The apply must set all the immutable `fields` back to earlier values, and the live object or the Release must
+ * opt in to recreation.
  */
 async function undoesRecreation(
   { desired, release, options: { past } }: Recreation,

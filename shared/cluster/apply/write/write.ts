@@ -100,8 +100,8 @@ export function patchMerged(
 }
 
 /**
- * Like {@link patchMerged}, but merges `body` into `edited`, which is a modified copy of `live`. One patch therefore
- * writes both those modifications and `body`.
+ * Merges `body` into `edited`, a modified copy of `live`, on the client. One patch then writes both those modifications
+ * and `body`.
  */
 export async function updateEdited(
   context: WriteContext,

@@ -134,8 +134,7 @@ function readSources(spec: Fields): Fields[] {
 }
 
 /**
- * Returns what renders the source in place of its Argo CD plugin, such as Helm, as the user has declared with
- * `--plugin`.
+ * Returns the renderer, such as Helm, that replaces the source's Argo CD plugin. The user declares it with `--plugin`.
  * @throws PluginError if the user has declared nothing for this plugin
  */
 function readPluginType(source: Fields, { plugins = {} }: ApplicationContext): string {

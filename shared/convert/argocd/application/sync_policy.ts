@@ -41,7 +41,8 @@ export function convertSyncPolicy(spec: Fields, cascades: boolean, context: Appl
     policy.drop("syncOptions", "Delete=confirm: deleting the Release orphans instead", "Minor");
   }
 
-  // Without RespectIgnoreDifferences, the rules affect only Argo CD's comparison, and a sync still applies the fields.
+  // Without RespectIgnoreDifferences, Argo CD hides the ignored fields from its diff, but still applies them in a sync.
+  // `applyChanges` imitates that: Convoy applies an ignored field when its value in the manifest changes.
   const ignore = [...spec.items("ignoreDifferences").flatMap(convertIgnoreRule), ...settings.ignore]
     .map((rule) => options.has("RespectIgnoreDifferences=true") ? rule : { ...rule, applyChanges: true });
   const retries = readRetries(policy, isAutomatic);

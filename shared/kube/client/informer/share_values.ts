@@ -1,10 +1,10 @@
 /** Saves memory by letting the objects in an informer's cache share equal strings and unchanged subtrees. @module */
 import { type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
 
-/** Longer strings are not shared, because they seldom repeat in other objects. */
+/** Strings longer than this are not shared, because they seldom repeat in other objects. */
 const MAX_STRING_LENGTH = 256;
 const MAX_STRINGS = 4_096;
-/** Deeper values are not shared, so that no object can overflow the stack. */
+/** Values nested deeper than this are not shared, so that no object can overflow the stack. */
 const MAX_DEPTH = 32;
 
 /**
@@ -14,9 +14,9 @@ const MAX_DEPTH = 32;
 const strings = new Map<string, string>();
 
 /**
- * Modifies a newly parsed object so that it reuses recent strings, and the unchanged parts of its previous version. The
- * parsed duplicates are then freed by a cheap young-generation garbage collection. Otherwise each update would leave a
- * whole old object for a full collection. Frozen parts are skipped.
+ * Modifies a newly parsed object so that it reuses recent strings, and the unchanged parts of its previous version.
+ * Skips frozen parts. V8 frees the new duplicates cheaply, whereas it would need a full garbage collection to free the
+ * long-lived previous version.
  */
 export function shareValues<T extends object>(object: T, previous: T | undefined): T {
   share(object as JsonObject, previous as JsonObject | undefined, 0);

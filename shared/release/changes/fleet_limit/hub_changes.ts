@@ -155,9 +155,8 @@ async function dryRun(
   const basis = digestBasis(manifest, live);
   const known = progress?.dryRuns.get(id);
   const version = live?.metadata.resourceVersion;
-  // Reuse the cached result only if the live object's resourceVersion is unchanged too. A new one may mean that its
-  // field managers have changed, which `basis` does not cover. Skip that check if this reconcile resumes one that only
-  // paused to let other Releases run.
+  // A new resourceVersion of the live object may mean new field managers, which `basis` does not cover, so it normally
+  // invalidates the cached result. Ignore it if the previous reconcile stopped only to let other Releases run.
   if (known?.basis === basis && (progress!.isContinued || known.version === version)) return known.result;
   const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal };
   const result = resource && await target.client.apply<Unstructured>(resource, manifest, options).catch((error) => {
@@ -168,7 +167,10 @@ async function dryRun(
   return result;
 }
 
-/** Returns a digest of the inputs of a dry run. A write to the live object's status does not change it. */
+/**
+ * Returns a digest of the inputs of a dry run. If the live object has a `generation`, a write to its status does not
+ * change the digest.
+ */
 function digestBasis(manifest: Unstructured, live: Unstructured | undefined): string {
   const { uid, generation, resourceVersion, labels, annotations } = live?.metadata ?? {};
   return hash("sha256", stringifyJson([manifest, uid, generation ?? resourceVersion, labels, annotations]));

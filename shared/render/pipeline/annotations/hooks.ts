@@ -75,8 +75,8 @@ export interface HookSettings {
   /** Whether the hook is waited for and can fail, as a Job does. Other hooks succeed when they are applied. */
   runsToCompletion: boolean;
   /**
-   * Whether an existing object is deleted and recreated instead of updated. A hook that runs to completion is always
-   * recreated.
+   * Whether the delete policy requires a rollout to delete the hook's existing object before it applies the hook. Even
+   * if this is false, a rollout recreates a hook that runs to completion.
    */
   deleteBefore: boolean;
   /** The results after which its object is deleted. */
@@ -108,8 +108,9 @@ function parseHook(object: Unstructured): HookDeclaration | undefined {
 }
 
 /**
- * Whether a rollout waits for the hook to finish. That is so for Jobs, Pods and custom kinds that run to completion. A
- * Helm hook of a custom kind is not awaited, because Helm does not wait for it and charts rely on that.
+ * Whether a rollout waits for the hook to finish. It always waits for a Job or a Pod. It also waits for a custom kind
+ * that finishes, such as a Tekton PipelineRun, unless the object is a Helm hook. Helm does not wait for custom kinds,
+ * and charts rely on that.
  */
 function isAwaited(object: Unstructured, tool: string): boolean {
   const { group, kind } = getGroupVersionKind(object);
@@ -163,8 +164,7 @@ export function selectManagedObjects(objects: readonly Unstructured[]): readonly
 
 /**
  * Returns the phases in which the hook runs for this action.
- * @param argoHooks which hooks follow Argo CD's rule that install hooks also run in upgrades, and upgrade hooks also
- * run in installs
+ * @param argoHooks selects the hooks that run as in Argo CD, which does not distinguish an install from an upgrade
  */
 export function hookPhases(object: Unstructured, action: RolloutAction, argoHooks?: ArgoHooks): HookPhase[] {
   const triggers = parseHook(object)?.triggers ?? [];

@@ -25,7 +25,7 @@ export function createProblem(file: string, line: number, message: Message): Ren
   };
 }
 
-/** Redacts the parts of the problem's message that come from files, values or engines, and not Convoy's own text. */
+/** Redacts the text in the problem's message that comes from files, values or engines. Convoy's own text is kept. */
 export function redactProblem(problem: RenderProblem, redact: (text: string) => string): RenderProblem {
   const { message, wording } = problem;
   if (wording?.join("") !== message) return { ...problem, message: redact(message) };

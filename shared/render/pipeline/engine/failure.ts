@@ -81,7 +81,7 @@ export function isTemplateSyntaxError(message: string): boolean {
   return /^[\w ]+: Chart\.yaml: parse error at /.test(message);
 }
 
-/** Whether the message says that a template failed during execution. Other values may avoid such an error. */
+/** Whether the message says that a template failed during execution. The chart may still render with other values. */
 export function isTemplateRunError(message: string): boolean {
   return /\bexecuting "[^"]+" at <|\bexecution error at \(/.test(message);
 }
@@ -102,7 +102,7 @@ export function isRemoteFragmentError(error: unknown): boolean {
     /^the values do not match .*\b(json-pointer|anchor) in "https?:[^"]*" not found/.test(error.message);
 }
 
-/** Whether a chart may have failed because it got a text where it expects a map, a list or a number. */
+/** Whether the message suggests a type error: the chart got a string, but expects a map, a list or a number. */
 export function isTemplateTypeError(message: string): boolean {
   return /can't evaluate field|can't iterate|wrong type|cannot unmarshal|incompatible types|\bstring\b/.test(message);
 }

@@ -53,14 +53,14 @@ export interface EngineOptions {
   /** Whether one worker stays running after the first job, so that a later one need not wait for its start. @default false */
   keepsWorker?: boolean | undefined;
   /**
-   * Whether the first worker starts with the settings for large jobs. That costs 15 MiB, but the worker need not be
-   * replaced when the first large job arrives.
+   * Whether workers use Go's garbage collector settings for large jobs from the start. These settings cost 15 MiB. If
+   * this is false, the pool replaces its worker when the first large job arrives.
    * @default false
    */
   expectsLargeJobs?: boolean;
   /** Whether the first worker starts before its first job. @default false */
   startsNow?: boolean;
-  /** Called for each job that an engine runs, and not for one that receives the result of an identical job. */
+  /** Called each time an engine runs a job. It is not called if a job reuses the result of an identical job. */
   onRun?: (engine: string) => void;
 }
 

@@ -36,7 +36,10 @@ interface PoolOptions {
   hasSpareCores: boolean;
   /** Whether the last worker stays when it is idle, and is replaced if it has ended. */
   keepsWorker?: boolean;
-  /** Whether the first worker starts with the settings for large jobs, so that it need not be replaced for one. */
+  /**
+   * Whether workers use Go's garbage collector settings for large jobs from the start. If this is false, the pool
+   * replaces its worker when the first large job arrives.
+   */
   expectsLargeJobs?: boolean;
   /** Provides the timers for idle workers, for waiting jobs and for the checks of CPU time. */
   clock: Clock;
@@ -143,8 +146,8 @@ export class EnginePool {
   }
 
   /**
-   * Starts a worker ahead of the first job, unless a worker exists. A failure is ignored here, because the job starts a
-   * worker again and reports the error.
+   * Starts a worker before the first job arrives, unless a worker exists. If the start fails, this method ignores the
+   * error. The first job then tries to start a worker itself, and reports any failure.
    */
   async startIdleWorker(): Promise<void> {
     if (this.#all.size > 0 || this.#starting) return;
@@ -271,7 +274,7 @@ class EngineWorker {
     });
   }
 
-  /** Returns the compiled module. */
+  /** Starts the engines in the worker, and returns the compiled WebAssembly module. */
   async start(binary: Compressed | WebAssembly.Module, memory: Compressed): Promise<WebAssembly.Module> {
     const buffers = "buffer" in binary ? [binary.buffer, memory.buffer] : [memory.buffer];
     const response = await this.#send({ binary, memory, environment: this.environment }, buffers);

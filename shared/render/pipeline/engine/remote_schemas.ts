@@ -1,7 +1,10 @@
 /**
- * Rewrites a chart's values schemas so that a `$ref` such as `https://example.com/schema.json#/definitions/x` allows
- * any value. The Helm engine does not download a remote schema, but replaces it with `true`, the schema that allows
- * everything. The fragment `#/definitions/x` cannot be resolved in `true`, so it must be removed.
+ * Removes the fragment from a remote `$ref` in a chart's values schemas. For example,
+ * `https://example.com/schema.json#/definitions/x` becomes `https://example.com/schema.json`.
+ *
+ * The Helm engine does not download a remote schema. It uses the schema `true` instead, which allows any value. `true`
+ * has no `definitions`, so a `$ref` with that fragment would fail the render.
+ *
  * @module
  */
 import { Buffer } from "node:buffer";

@@ -15,8 +15,8 @@ import { cleanPath, findFiles, ListedFiles, type SourceFiles } from "./source_fi
 type FileStore = Pick<ArtifactStore, "files" | "index">;
 
 /**
- * For each method of {@link SourceFiles}, the paths with which a computation has called it. The lists are arrays,
- * because `Set` objects would need several times the memory.
+ * Records the paths that a computation has passed to each method of {@link SourceFiles}. The lists are arrays, because
+ * `Set` objects would need several times the memory.
  */
 interface Reads extends Record<keyof SourceFiles, readonly string[]> {
   /** The directories that were listed with a filter. The result depends only on the files that the filter accepts. */
@@ -95,8 +95,8 @@ export class ReadCache<T> {
     const latest = this.#latest.get(key);
     if (latest && await digestReads(files, latest.reads) === latest.result.digest) return latest.result;
     const { value, reads: { filtered = [], ...others } } = await recordReads(files, compute);
-    // Hash all files of each listed directory, even if it was listed with a filter. Releases store this digest, so it
-    // must stay the same if a filter in Convoy's code changes.
+    // Compute the digest from all files of each listed directory, even if `compute` has filtered the list. Releases
+    // store this digest, so it must not change when a new version of Convoy changes a filter.
     const reads = { ...others, listFiles: [...new Set([...others.listFiles, ...filtered.map(([folder]) => folder)])] };
     const result = { value, digest: await digestReads(files, reads), paths: listReadPaths(files, reads) };
     this.#latest.set(key, { reads, result }, { size: 10 + reads.file.length + reads.isFolder.length });

@@ -31,7 +31,7 @@ interface ApplicationQuery {
 const MAX_RECORD_BYTES = 64 * 2 ** 20;
 
 export interface Installation {
-  /** The number of the newest Helm revision, whatever its status. It is 1 if no tool recorded one. */
+  /** The number of the newest Helm revision, whatever its status. It is 1 if no Helm release record was found. */
   revision: number;
   /** Helm's record of that revision, if it can be read. */
   record?: JsonObject | undefined;
@@ -43,9 +43,10 @@ interface HelmRecord extends Installation {
 }
 
 /**
- * Finds an existing installation of the application on the cluster, or returns undefined if there is none. Helm's
- * release Secret proves an installation only if some of the objects that it lists still exist. That is because the
- * Secret remains if Convoy takes over an application and later uninstalls it.
+ * Finds an existing installation of the application on the cluster, or returns undefined if there is none.
+ *
+ * Helm's release Secret remains if Convoy takes over an application and later uninstalls it. So this function also
+ * checks that some of the application's objects exist.
  *
  * @throws RenderError if the cluster cannot be read
  */
@@ -90,9 +91,9 @@ function selectProbes(objects: readonly Unstructured[]): Unstructured[] {
 }
 
 /**
- * `probes` are the objects whose existence shows that the application is installed. If they include a workload, this
- * removes the Secrets from them. An uninstall can leave a Secret behind together with the workload's
- * PersistentVolumeClaim, so an existing Secret does not prove an installation.
+ * Removes the Secrets from `probes` if the list includes a workload. Probes are objects whose existence proves that the
+ * application is installed. A Secret is no such proof, because an uninstall can leave it behind together with the
+ * workload's PersistentVolumeClaim.
  */
 function withoutSecrets(probes: Unstructured[]): Unstructured[] {
   return probes.some(isWorkload) ? probes.filter(({ kind }) => kind !== "Secret") : probes;
@@ -177,8 +178,9 @@ async function readHelmRecord(
 }
 
 /**
- * Returns the content of the newest release record, whatever its status. Returns undefined if there is none that can be read.
- * @throws RenderError if the request fails for another reason than a missing permission
+ * Returns the content of Helm's newest release record, whatever its status. Returns undefined if there is no record,
+ * access is denied, or the newest record is corrupt.
+ * @throws RenderError if the request fails for a reason other than a missing permission
  */
 export async function readNewestHelmRelease(
   reader: TargetReader,
@@ -221,7 +223,7 @@ function decodeRelease({ data }: Unstructured): JsonObject | undefined {
   }
 }
 
-/** Parses a manifest of a release record, and omits what is invalid. */
+/** Parses the `manifest` field of a Helm release record into objects. It skips invalid documents. */
 export function parseHelmManifests(manifest: unknown): Unstructured[] {
   const located: LocatedObject[] = [];
   parseManifests("", String(manifest ?? ""), located, [], { notes: [] });

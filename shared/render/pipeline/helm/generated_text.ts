@@ -52,9 +52,9 @@ export class GeneratedTexts {
   }
 
   /**
-   * Replaces each newly generated value in `text`, such as a random password, with its earlier value. `earlierText` is
-   * the previous version of the same field. `isComplete` is false if a value could not be replaced although
-   * `earlierText` may contain its predecessor.
+   * Replaces each newly generated value in `text`, such as a random password, with its earlier value.
+   * @param earlierText the previous version of the field that holds `text`
+   * @returns the new text. `isComplete` is true if each generated value was replaced or was just added to the field
    */
   restore(text: string, earlierText: string | undefined): { text: string; isComplete: boolean } {
     const parts = this.split(text);
@@ -68,9 +68,10 @@ export class GeneratedTexts {
       earlierText!.match(new RegExp(`[\\w+/-]{${part.replace(/=+$/, "").length},}`, "g"))?.some((word) =>
         !result.includes(word)
       ) ?? false;
-    // A generated value needs no earlier value if it was just added to a multi-line file. Assume that it was, unless
-    // the earlier text has a possible predecessor: a word that is at least as long and is missing from the result.
-    // Never assume it for a value with special characters, because this search by words could not find its predecessor.
+    // A value that was just added to a multi-line file has no earlier value to restore. An earlier value would be a
+    // word in `earlierText` that is at least as long as the new value and is missing from `result`. If there is no such
+    // word, the value counts as just added. A value with special characters never does, because the search finds only
+    // words.
     const isNew = (part: string): boolean =>
       earlierText?.includes("\n") === true && /^[\w+/=-]+$/.test(part) && !hasCandidate(part);
     const isComplete = restored.every((part, at) => part !== undefined || isNew(parts[at]!));

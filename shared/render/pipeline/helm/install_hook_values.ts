@@ -1,7 +1,8 @@
 /**
- * Finds the generated values (such as certificates) in a chart's install hooks that an upgrade must keep. With
- * `spec.render.argocd`, an upgrade applies the install hooks again, as Argo CD does. That would otherwise replace those
- * values with new ones.
+ * Finds the generated values, such as certificates, that an upgrade must keep in a chart's install hooks. With
+ * `spec.render.argocd`, an upgrade applies the install hooks again, as Argo CD does. If Convoy did not keep these
+ * values, each upgrade would overwrite them with new ones.
+ *
  * @module
  */
 import { X509Certificate } from "node:crypto";
@@ -15,8 +16,8 @@ import type { EarlierObject, Sample } from "./keep_generated.ts";
 import { selectRenewed } from "./renewed_values.ts";
 
 /**
- * Selects the install-only hooks that an upgrade would overwrite: those that do not run to completion, such as a
- * Secret, and for which `earlier` finds a previous version.
+ * Selects the install-only hooks that an upgrade would overwrite, such as a Secret. It skips Jobs and Pods, and any
+ * hook for which `earlier` finds no previous version.
  */
 export async function selectUpdatedHooks({ objects }: Sample, earlier: EarlierObject): Promise<Unstructured[]> {
   const hooks: Unstructured[] = [];
@@ -27,12 +28,12 @@ export async function selectUpdatedHooks({ objects }: Sample, earlier: EarlierOb
 }
 
 /**
- * Selects the generated values that must be kept for `hooks`, although an upgrade would normally generate them anew
- * (see `selectRenewed`). These are the values that appear in one of the hooks, or in a hook's manifest that the chart
- * hashes for a checksum.
+ * An upgrade normally renews certificates, times and salted hashes. This function selects those that it must keep,
+ * because `hooks` contain them. That includes a value in a hook's manifest that the chart passes to a checksum
+ * function.
  *
- * A selected certificate brings along its key and the other certificates of its certificate authority, because a new
- * `caBundle` would not match a certificate that is kept.
+ * If it selects a certificate, it also selects the private key, the issuing CA and the CA's other certificates.
+ * Otherwise a new `caBundle` would not match the kept certificate.
  */
 export function selectHookValues(hooks: readonly Unstructured[], { generated, checksums }: Sample): GeneratedValue[] {
   const text = [

@@ -19,7 +19,8 @@ export interface Sample extends Pick<HelmOutput, "generated" | "checksums"> {
 
 /**
  * Returns the earlier version of an object, from a Render or from the cluster. A Secret may have the extra field
- * `lastData`, whose base64 values take precedence over its `data`.
+ * `lastData`, whose entries override those of `data`. It holds generated values in base64, including those that a
+ * commit has since removed or replaced.
  */
 export type EarlierObject = (object: Unstructured) => Promise<Unstructured | undefined>;
 
@@ -35,15 +36,15 @@ interface GeneratedField {
 
 interface KeepOptions {
   /**
-   * If true, only the generated values in Secrets keep their earlier values, as do their copies in other objects and
-   * their checksums. All other generated values stay as they were just rendered.
+   * If true, a generated value keeps its earlier value only if it is in a Secret. Its checksums, and its copies in
+   * other objects, are kept too. All other generated values are new.
    */
   isLimitedToSecrets?: boolean;
   /** Selects further fields to keep when `isLimitedToSecrets` is set. */
   isAlsoKept?(object: Unstructured, value: JsonValue): boolean;
   /**
-   * Renders the chart again with the same inputs. Each call of a generator function, such as `randAlphaNum`, returns
-   * the result of passing its value from the first render to `replace`.
+   * Renders the chart again with the same inputs, but overrides generator functions such as `randAlphaNum`. For each
+   * generator call, `replace` receives the value from the first render and returns the value to use.
    */
   replay?(replace: (generated: GeneratedValue) => JsonValue): Promise<readonly Unstructured[] | undefined>;
 }
@@ -57,13 +58,16 @@ export interface GeneratedKey {
 export interface Preserved {
   objects: Unstructured[];
   /**
-   * The fields that keep their whole earlier value, because the generated part could not be replaced alone. They
-   * therefore miss a change to the fixed text around that part.
+   * The fields that keep their whole earlier value, because the generated part could not be replaced alone. If the
+   * chart changes the fixed text around that part, the change is not deployed.
    */
   frozen: string[];
   keys: GeneratedKey[];
   hasEarlier: boolean;
-  /** Whether each generated field has an earlier value that can take its place. */
+  /**
+   * Whether each generated field has a usable earlier value. An earlier certificate is unusable if, for example, the
+   * chart now requests other host names.
+   */
   isComplete: boolean;
 }
 
@@ -123,8 +127,8 @@ export async function keepGenerated(
   const readEarlier: EarlierObject = async (object) => earlier.get(object) ?? await findEarlier(object);
   for (const field of kept) await updateChecksum(field, findInput, findCovered, readEarlier);
   return {
-    // If an object's name is random, take the object from the render that used the earlier values. Such an object
-    // cannot be matched with an earlier version, but it can contain a kept value such as a password.
+    // An object with a random name may contain a value that must be kept, such as a password. Its earlier version
+    // cannot be found by name. So take the object from the render that reused the earlier values.
     objects: objects.map((object) => !findSecond(object) && findReplayed(object) || object),
     frozen,
     keys: secrets.map(({ object, path: [, key], value, earlier }) => ({
@@ -192,8 +196,8 @@ function isOfOtherUser({ value, earlier }: GeneratedField): boolean {
 }
 
 /**
- * Returns one index of generated values for each of the two renders. If a template has transformed such a value before
- * writing it to a Secret, the index also has the transformed word.
+ * Returns one index of generated values for each of the two renders. A template can transform such a value, for example
+ * by encoding it, before writing it to a Secret. The index then includes the transformed value too.
  */
 function indexTexts(
   first: Sample,
@@ -223,12 +227,13 @@ function selectFixed(parts: readonly string[]): string[] {
 }
 
 /**
- * Returns a function that tells whether a field is the checksum of a Secret. It examines the text that the chart
- * hashed, but cannot compare that text with the Secret: to compute the hash, a chart renders the Secret a second time,
- * with other random values.
+ * Returns a function that tells whether a field is the checksum of a Secret.
  *
- * A hash of a time is not such a checksum. Neither is a hash of a generator call that no Secret uses, as in
- * `randAlphaNum 5 | sha256sum`. Those hashes are meant to change in each render.
+ * To compute a checksum, a chart renders the Secret a second time, with new random values. The hashed text therefore
+ * does not match the Secret. So if the chart generates Secret data, the function accepts every hash that the chart has
+ * computed, except for two kinds that are meant to change in each render:
+ * - the hash of a time
+ * - the hash of a random value that no Secret uses, as in `randAlphaNum 5 | sha256sum`
  */
 function createChecksumTest(
   generated: readonly GeneratedValue[],
@@ -379,9 +384,9 @@ async function updateChecksum(
 }
 
 /**
- * Returns a function that finds the objects from which a checksum field was computed, apart from the object that has
- * the field. Its argument `input` is the hashed text. That can be the objects' manifests, their data, or a file that is
- * embedded in them.
+ * Returns a function that finds the objects that a checksum field covers. The function's argument `input` is the hashed
+ * text: the objects' manifests, their data, or a file that is embedded in them. The result never includes the object
+ * that holds the checksum.
  *
  * @param generating the objects that contain generated values, such as random passwords
  */

@@ -32,15 +32,17 @@ export function getRemovedKeysName(name: string): string {
   return name.slice(0, MAX_NAME_LENGTH - REMOVED_KEYS_SUFFIX.length).replace(/[.-]+$/, "") + REMOVED_KEYS_SUFFIX;
 }
 
-/** Returns the Secret's `namespace/name`. This key stays the same if the Secret becomes a hook. */
+/** Returns the Secret's `namespace/name`. This identifies a Secret across Renders, even if it becomes a hook. */
 export function locateSecret({ spec }: Release, { metadata: { namespace, name } }: Unstructured): string {
   return `${namespace || spec.render.targetNamespace || "default"}/${name}`;
 }
 
 /**
  * Returns the entries of a rendered Secret whose values the chart has generated, such as random passwords, in base64.
- * If `render` does not record which keys are generated, this returns all entries, or none if the chart is known to be
- * deterministic (`inputs.pure`) or `inputs` is unset.
+ *
+ * If `render` does not record which keys are generated, the result depends on `inputs`:
+ * - It is empty if `inputs` is unset, or if the chart is deterministic (`inputs.pure`).
+ * - Otherwise it has all entries.
  */
 export function selectGeneratedData(
   secret: Unstructured,
@@ -73,8 +75,8 @@ export async function findLastValues(
   if (keys?.length === 0) return new Map();
   const name = getRemovedKeysName(secret.metadata.name);
   const result = await reader?.readLive({ ...secret, metadata: { ...secret.metadata, name } });
-  // Treat a forbidden read as a missing backup Secret. If RBAC limits the Release's account to other Secret names, the
-  // account cannot have written the backup either.
+  // If the read is forbidden, assume that there is no backup Secret. RBAC may limit the Release's ServiceAccount to
+  // certain Secret names, and then Convoy cannot have written the backup either.
   const isReadable = result && !(result.state === "Failed" && result.isForbidden);
   let values = secretData(isReadable ? requireRead(result, `read Secret "${name}"`) : undefined);
   for (const row of rows.toReversed()) {

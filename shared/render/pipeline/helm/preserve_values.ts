@@ -24,22 +24,24 @@ import { saltsInput, selectRenewed } from "./renewed_values.ts";
  * - `All`: all of them.
  * - `Secrets`: the values in Secrets, with their copies and checksums. The values that {@link selectRenewed} selects,
  *   such as certificates, are still generated anew.
- * - `AllIfValid`: like `All` if every value has an earlier one that is known to be still valid, and otherwise like
- *   `Secrets`. For example, the `bcrypt` hash of a supplied password may be invalid, because the password may have
- *   changed.
+ * - `AllIfValid`: like `All`, but falls back to `Secrets` if an earlier value is missing or may be outdated. For
+ *   example, the `bcrypt` hash of a supplied password may be outdated, because the user may have changed the password.
  */
 export type KeptValues = "All" | "Secrets" | "AllIfValid";
 
 interface Options {
   earlier: EarlierObject;
   keeps: KeptValues;
-  /** The value of `helm.keepGenerated`, which decides what later upgrades keep. */
+  /**
+   * The Release's `spec.render.helm.keepGenerated`. If it is false, later upgrades keep no generated values. If it is
+   * unset, they keep values such as passwords, but renew certificates, times and salted hashes.
+   */
   setting: boolean | undefined;
   /** Whether upgrades apply the install hooks again, as in Argo CD. If so, those hooks keep all generated values. */
   updatesInstallHooks: boolean;
   /**
-   * Renders the chart again. `select` receives the values that were generated for the argument `first` of
-   * `preserveValues`, and returns those to reuse. The other values are generated anew.
+   * Renders the chart again. `select` receives the values that the first render has generated, and returns those to
+   * reuse. The other values are generated anew.
    */
   render(select?: (generated: readonly GeneratedValue[]) => GeneratedValue[]): Promise<Sample>;
 }
@@ -53,8 +55,9 @@ export async function preserveValues(first: Sample, options: Options): Promise<P
   const isLimitedToSecrets = keeps === "Secrets";
   const hooks = isLimitedToSecrets && options.updatesInstallHooks ? await selectUpdatedHooks(first, earlier) : [];
   const hookValues = hooks.length > 0 ? selectHookValues(hooks, first) : [];
-  // Render the chart a second time. `keepGenerated` restores the earlier value only of fields that differ between the
-  // two renders. So to let a field keep its new value, the second render must repeat that value from the first.
+  // Render the chart a second time to find the generated fields. Only a field that differs between the two renders gets
+  // its earlier value back. With `isLimitedToSecrets`, values such as certificates must be renewed, so `repeatRenewed`
+  // makes them equal in both renders.
   const second = isLimitedToSecrets ? await repeatRenewed(first, hooks, hookValues, render) : await render();
   const findHook = createCounterpartFinder(hooks);
   const hookTexts = new GeneratedTexts(hookValues);
@@ -81,9 +84,10 @@ export async function preserveValues(first: Sample, options: Options): Promise<P
 }
 
 /**
- * Renders the chart a second time, for the comparison that decides which values are preserved. Values that an upgrade
- * should renew, such as certificates, are copied from `first`, so they are equal in both renders and are not preserved.
- * `hookValues` are generated anew, so they differ and are preserved.
+ * Renders the chart a second time. The caller restores a field's earlier value only if the field differs between this
+ * render and `first`. Therefore:
+ * - This render copies the values that an upgrade must renew, such as certificates, from `first`.
+ * - It generates `hookValues` anew, so that the caller restores their earlier values.
  */
 async function repeatRenewed(
   first: Sample,
@@ -98,8 +102,8 @@ async function repeatRenewed(
   const replace = (one: GeneratedValue): GeneratedValue =>
     hookValues.includes(one) && fresh.generated[first.generated.indexOf(one)] || one;
   const sample = await render((generated) => selectRenewed(generated).map(replace));
-  // Take the hook objects from `fresh`, in which all values are new. A hook can contain a generated value in a form
-  // that `selectHookValues` does not recognize, such as a formatted time.
+  // `hookValues` can miss a value that a hook has transformed, such as a formatted time. So take the hook objects from
+  // `fresh`. There, all generated values differ from `first`, so the caller restores all of them.
   const findHook = createCounterpartFinder(hooks);
   const findFresh = createCounterpartFinder(fresh.objects.filter(findHook));
   const objects = sample.objects.map((object) => findFresh(object) ?? object);

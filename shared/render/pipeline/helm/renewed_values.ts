@@ -31,7 +31,10 @@ export function saltsInput(first: readonly GeneratedValue[], second: readonly Ge
   return first.some(({ call }) => SALTED.test(call) && calls.has(call));
 }
 
-/** Whether both texts have certificates, and those differ in their names or their lifetime. */
+/**
+ * Whether the certificates in the two texts differ in subject, issuer, alternative names or lifetime. Returns false if
+ * either text has no certificate.
+ */
 export function haveOtherCertificates(text: string, earlier: string): boolean {
   const [wanted, found] = [text, earlier].map((one) => one.match(CERTIFICATE)?.map(describeCertificate).join());
   return wanted !== undefined && found !== undefined && wanted !== found;

@@ -42,7 +42,7 @@ interface Recording {
   reads: string;
   /** The files and directories that `digest` depends on. */
   paths: readonly string[];
-  /** The paths that are known to be read. The render may read further paths that could not be determined. */
+  /** The paths that the render is known to read. The list may be incomplete. */
   reached: readonly string[];
 }
 
@@ -62,9 +62,11 @@ const recorders = new WeakMap<InputStore, { cache: ReadCache<Inputs>; gate: Rend
 const submoduleCaches = new WeakMap<InputStore, LRUCache<string, SkippedSubmodules>>();
 
 /**
- * Returns a digest of the artifact's files that a render of `path` depends on. It includes the commits of any unfetched
- * Git submodules among those paths, so that a Release notices a submodule update at once. Convoy refuses to prune in a
- * revision that updates such a submodule, so an update noticed late would block a later, unrelated removal.
+ * Returns a digest of the files in the artifact that a render of `path` depends on.
+ *
+ * The digest also covers the commit of each unfetched Git submodule in a directory that the render reads. A Release
+ * therefore notices a submodule update at once. Convoy refuses to prune in the revision in which a Release notices such
+ * an update. Without the submodule's commit, that would be a later, unrelated revision.
  * @throws ArtifactError if the artifact is unavailable
  */
 export async function digestSourceInputs(

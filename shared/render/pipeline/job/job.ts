@@ -94,8 +94,8 @@ interface CommonJob {
   variables: ReadonlyMap<string, string> | undefined;
   images: readonly SelectedImage[] | undefined;
   /**
-   * Marks a job that may alter the line breaks of folded YAML scalars (`>`), as Argo CD or Flux does. The field only
-   * serves to change the job's digest.
+   * Set if the render may alter the line breaks of folded YAML scalars (`>`), as Argo CD or Flux does. The field's only
+   * purpose is to change the job's digest, so that manifests stored by Convoy 0.5.0 are rendered again.
    */
   reprintsFolded?: true;
 }

@@ -99,8 +99,8 @@ async function checkCharts(
 }
 
 /**
- * Returns one of the copies of a subchart if none of them has a version in the range `wanted`. An invalid version or
- * archive is not a mismatch, because Helm reports it.
+ * Checks the versions of a subchart's copies against the range `wanted`. If all are outside it, returns the last copy.
+ * An invalid version or archive does not count as a mismatch, because Helm reports it.
  */
 async function findMismatch(files: SourceFiles, copies: Subchart[], wanted: string): Promise<Subchart | undefined> {
   const range = wanted ? Range.parse(wanted) : undefined;

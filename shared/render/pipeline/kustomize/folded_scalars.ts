@@ -1,6 +1,7 @@
 /**
- * Reproduces how Kustomize and Helm's post-rendering change a folded scalar (`>`). They write it with go-yaml, which
- * misplaces its line breaks, and parse it again. The engines return JSON instead, which keeps the author's text.
+ * Reproduces a bug of Kustomize and of Helm's post-rendering. Both print YAML with go-yaml and parse it again, and
+ * go-yaml misplaces the line breaks of a folded scalar (`>`). Convoy's render engines do not have the bug, because they
+ * return JSON.
  * @module
  */
 import { unlessThrown } from "../../../base/errors/mod.ts";
@@ -22,8 +23,8 @@ const QUOTED = / $|[^\t\n -~\xa0-\ud7ff\ue000-\ufefe\uff00-\ufffd]/m;
  */
 export function reprintFolded(text: string): string {
   if (QUOTED.test(text)) return text;
-  // To decide whether to double a line break, go-yaml should test the next line, but tests the first line of the
-  // scalar. This reproduces that bug.
+  // A folded scalar needs a blank line to preserve a line break, unless the next line is indented. go-yaml's bug, which
+  // is reproduced here, is that it checks the scalar's first line instead of the next line.
   if (/^\n*[^ \t\n]/.test(text)) return text.replace(/(?<![^\n])[^ \t\n][^\n]*\n(?=\n*[ \t]|\n+$)/g, "$&\n");
   return text.replace(/(?<![^\n])([^ \t\n][^\n]*)\n(\n*)(?=[^ \t\n])/g, (_, line, blank) => line + (blank || " "));
 }
@@ -39,8 +40,8 @@ export function listFoldedInCharts(outputs: readonly HelmOutput[]): string[] {
 }
 
 /**
- * Lists the folded scalars whose value {@link reprintFolded} changes, each without its last line break. It searches the
- * Kubernetes objects in `yaml` or, for a kustomization, its inline strategic merge patches.
+ * Lists the folded scalars that {@link reprintFolded} would change, each without its last line break. It searches the
+ * Kubernetes objects in `yaml`. If `yaml` is a kustomization, it searches the inline strategic merge patches instead.
  */
 export function listFolded(yaml: string, isKustomization = false): string[] {
   if (!HEADER.test(yaml)) return [];
@@ -57,8 +58,8 @@ export function listFolded(yaml: string, isKustomization = false): string[] {
 }
 
 /**
- * Removes one trailing line break. Comparisons ignore it, because at the end of a template it depends on how Helm is
- * run.
+ * Removes one trailing line break, so that comparisons ignore it. A scalar at the end of a template may or may not have
+ * this line break, depending on how Helm is run.
  */
 export function trimBreak(text: string): string {
   return text.endsWith("\n") ? text.slice(0, -1) : text;

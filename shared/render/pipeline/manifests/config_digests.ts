@@ -1,7 +1,7 @@
 /**
  * Restarts a workload when its ConfigMaps or Secrets change, by annotating its Pod template with digests of their data.
- * A deployed workload keeps its digests, or stays without any, until a rollout changes data that it reads. So it does
- * not restart when Convoy is upgraded, or when the secret key for computing the digests changes.
+ * For a deployed workload, Convoy adds or changes a digest only when a rollout changes data that the workload reads. So
+ * an upgrade of Convoy restarts nothing, and neither does a new secret key for the digests.
  * @module
  */
 import { createHmac } from "node:crypto";
@@ -55,8 +55,8 @@ export async function addConfigDigests(objects: Objects, options: DigestOptions)
   const annotated = await mapLimit([...readConfigs(objects, release)], async ([id, reader]) => {
     const old = await findRunning(id, reader, earlier.get(id), options);
     let { workload } = reader;
-    // Also process the digest annotations that the running workload has. If its ConfigMap or Secret moves to another
-    // Release, the annotation would otherwise disappear, which would restart the workload.
+    // Include the digest annotations of the running workload, so that they are kept. Otherwise an annotation would
+    // disappear when its ConfigMap or Secret moves to another Release, and the workload would restart.
     const annotations = [...listDigestAnnotations(old?.workload), ...reader.reads.map((read) => read.annotation)];
     for (const annotation of new Set([DIGEST_ANNOTATION, ...annotations])) {
       const select = ({ reads }: ConfigReader): ConfigRead[] =>
@@ -85,10 +85,11 @@ export async function addConfigDigests(objects: Objects, options: DigestOptions)
 }
 
 /**
- * Returns a digest that differs from `kept`, the workload's current one, so that the workload restarts. If the workload
- * was first deployed without a digest, the result has the form `CURRENT-FIRST`: the hashes of its new and of its first
- * configuration. If the configuration returns to the first one, the result is "". That removes the annotation, so the
- * manifest is the same as at first.
+ * Returns a digest that differs from `kept`, the workload's current digest, so that the workload restarts.
+ *
+ * If the workload was originally deployed without a digest, the result has the form `CURRENT-FIRST`. `CURRENT` is the
+ * hash of the new ConfigMap and Secret data, and `FIRST` is the hash of the original data. If a rollout restores the
+ * original data, the result is "". The caller then removes the annotation, which restores the original manifest.
  */
 function replaceDigest(kept: string, oldHash: string, hash: (salt?: string) => string): string {
   const [current, first] = kept ? kept.split("-") : ["", oldHash];
@@ -136,8 +137,8 @@ async function findRunning(
   if (!running) return deployed;
   const sources = await mapLimit(release.spec.observeOnly ? [] : unknown, async ({ object }) => {
     const live = await read(object);
-    // For a custom resource from which an operator creates a Secret, use the new manifest instead of the live object,
-    // so that it counts as unchanged. The live object has defaults that the manifest lacks, and would always differ.
+    // A live custom resource, such as an ExternalSecret, has defaults that its manifest lacks, so it would always seem
+    // changed. Use the new manifest in its place, so that it counts as unchanged. Do so for all objects in a preview.
     return !live ? [] : object.apiVersion === "v1" && !isPreview ? live : object;
   });
   const found = readConfigs([running, ...sources.flat()], release).get(id)?.reads ?? [];
@@ -145,8 +146,9 @@ async function findRunning(
 }
 
 /**
- * Returns the live data without the parts that an apply does not overwrite, so that they do not count as a change.
- * These are the keys that another client has added, and the values that it has written to a Secret's empty keys.
+ * Returns the live data without the parts that an apply does not overwrite, so that they do not count as a change:
+ * - keys that another client has added
+ * - values that another client has written to Secret keys that are empty in the manifest
  */
 function withoutForeignKeys(live: ConfigRead, reader: ConfigReader): ConfigRead {
   const data = Object.entries(findRead(reader, live)?.data ?? {})
@@ -167,11 +169,12 @@ async function isChanged(old: ConfigReader, reader: ConfigReader, options: Diges
 }
 
 /**
- * Adjusts earlier manifests that are deployed again, as in a rollback, so that a workload restarts if and only if its
- * ConfigMaps or Secrets change. The digests in those manifests do not guarantee that, because each depends on the
- * manifests deployed before it, and earlier versions of Convoy wrote none by default.
- * @param token identifies the rollout, if it has yet to apply the objects. It is hashed into a new digest for a
- * workload that must restart although its old and new digests are equal
+ * Adjusts the digests in old manifests for a rollback, so that a workload restarts if and only if its ConfigMaps or
+ * Secrets change. The stored digests do not guarantee that, for two reasons: a digest depends on what was deployed
+ * before it, and earlier versions of Convoy wrote no digests by default.
+ * @param replaced the manifests that the rollback replaces
+ * @param token identifies the rollback. It is unset once `objects` have been applied. If a workload must restart but
+ * has the same digest in `objects` and `replaced`, a hash of the token becomes its digest
  */
 export async function keepLiveDigests(
   objects: Objects,

@@ -33,8 +33,8 @@ export type ConfigEffect =
   | "OtherKind";
 
 /**
- * One use of a ConfigMap or Secret by a workload: either as a mounted directory, or in a way that is read only when a
- * container starts, such as `env`. `data` has only the keys that this use reads.
+ * One use of a ConfigMap or Secret by a workload. Either the workload mounts the data as a directory, or its containers
+ * get the data only when they start, as with `env`. `data` has only the keys that this use reads.
  */
 export interface ConfigRead extends ConfigSource {
   /** `Kind/name`. */
@@ -42,7 +42,10 @@ export interface ConfigRead extends ConfigSource {
   /** Whether running containers mount the keys as a directory, instead of getting them at their start. */
   isDirectory: boolean;
   effect: ConfigEffect;
-  /** The annotation with the digest. An operator's Secret has its own, so that its restart can wait separately. */
+  /**
+   * The name of the Pod template annotation that holds the digest. A Secret that an operator writes gets a separate
+   * annotation, so that Convoy can delay the restart for that Secret alone.
+   */
   annotation: string;
   /** Whether the workload asks Reloader to restart it. */
   isReloaded: boolean;
@@ -53,7 +56,10 @@ export interface ConfigReader {
   reads: ConfigRead[];
 }
 
-/** Returns `render.restartOnConfigChange`. It is off for a converted application, because Argo CD and Flux restart nothing. */
+/**
+ * Returns `render.restartOnConfigChange`. It defaults to false for an application that was converted from Argo CD or
+ * Flux, because these tools do not restart a workload when its configuration changes.
+ */
 export function getRestartSetting({ spec: { render, convertedFrom } }: Release): boolean | undefined {
   return render.restartOnConfigChange ?? (render.argocd || convertedFrom ? false : undefined);
 }
@@ -79,8 +85,8 @@ export function readConfigs(objects: readonly Unstructured[], release: Release):
       const data = Object.entries(source.data).filter(([key]) => key === ALL_KEYS || (isRead(key) && !isIgnored(key)));
       const suffix = source.writer === "Convoy" ? "" : `-${sha256(reference).slice(-8)}`;
       const reloader = readReloader(workload, source.object, use);
-      // Even a mounted directory needs a restart in two cases. The kubelet does not update the files of an immutable
-      // object, and a workload that is annotated for Reloader does not reload its files itself.
+      // The kubelet updates the files of a mounted directory, so a change normally needs no restart. There are two
+      // exceptions: the ConfigMap or Secret is immutable, or the workload asks Stakater Reloader for a restart.
       const needsRestart = !use.isDirectory || source.object.immutable === true || reloader === true;
       return [{
         ...source,
@@ -102,8 +108,8 @@ export function readConfigs(objects: readonly Unstructured[], release: Release):
 export function listChangedReads(earlier: ConfigReader, { reads }: ConfigReader): ConfigRead[] {
   return reads.filter((read) => {
     const before = findRead(earlier, read);
-    // Count it as a change if an ExternalSecret switches from writing its Secret once to refreshing it. Its operator
-    // then applies the earlier edits that it had ignored.
+    // Count the data as changed if an ExternalSecret used to write its Secret only once, and now refreshes it. The
+    // operator then applies all the edits of the ExternalSecret that it has ignored so far.
     const isResumed = before?.isWrittenOnce && !read.isWrittenOnce;
     return read.effect !== "None" && (isResumed || !equalJson(before?.data, read.data));
   });
@@ -137,7 +143,7 @@ function findWriteOrder(object: Unstructured): number | undefined {
   return phases.includes("PostApply") ? Infinity : undefined;
 }
 
-/** Returns a function that tells whether `spec.drift.ignore` keeps a rollout from writing a key. */
+/** Returns a function that tells whether `spec.drift.ignore` covers a key. A rollout does not write such a key. */
 function createIgnoreCheck(
   { object, writer }: ConfigSource,
   namespace: string,

@@ -47,7 +47,7 @@ function decide({ pod, kind = "Deployment", annotations = {}, source = configMap
 Deno.test("a workload restarts for the keys that it reads only at its start", () => {
   const init = (container = {}) => ({ initContainers: [{ ...mounts(), ...container }], volumes: volumes() });
   const projected = { projected: { sources: [{ secret: { name: "other" } }, withItems("x", "y")] } };
-  // Each row has the result by default, and with `restartOnConfigChange: true`.
+  // The columns are the name, the input, the default effect, and the effect with `restartOnConfigChange: true`.
   const cases: [string, Input, string, string?][] = [
     ["envFrom", { pod: ENV }, "Restart"],
     ["env", { pod: { containers: [readsKey("a")] } }, "Restart"],

@@ -24,9 +24,7 @@ export const ALL_KEYS = "*";
 
 /** The kinds that request a Secret are named after it, such as SopsSecret, VaultStaticSecret and KafkaUser. */
 const REQUESTS_SECRET = /(?<!Push)Secret$|^SecretProviderClass$|Password|Credential|Certificate$|User$/;
-/**
- * Matches the fields of a custom resource that name an existing Secret to read, and not one for its operator to create.
- */
+/** Matches the fields of a custom resource that refer to an existing Secret. The operator only reads such a Secret. */
 const READS_SECRET = /^(import|existing)|^(valueFrom|secretKeyRef)$/;
 
 /** Returns a function that lists the objects that supply a ConfigMap or Secret. */
@@ -49,7 +47,7 @@ export function createSourceFinder(
 }
 
 /**
- * Describes the Secret `name` if the object, such as a SealedSecret, makes an operator write it. Otherwise returns
+ * Describes the Secret `name` if an operator creates it from `object`, as from a SealedSecret. Otherwise returns
  * undefined.
  */
 function readRequest(object: Unstructured, name: string): ConfigSource | undefined {

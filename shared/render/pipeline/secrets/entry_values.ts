@@ -1,6 +1,7 @@
 /**
- * Replaces placeholders in a converted Release's `spec.render` with the values of its entry point, the manifest that
- * was applied by hand to start Argo CD or Flux. `convoy bootstrap --from` stores those values in a Secret.
+ * Replaces placeholders in a converted Release's `spec.render` with values from the repository's entry point. The entry
+ * point is the manifest that a user applied by hand to start Argo CD or Flux. `convoy bootstrap --from` stores its
+ * values in a Secret.
  * @module
  */
 import { Buffer } from "node:buffer";
@@ -41,8 +42,8 @@ export function resolveEntryValues(
   }
 
   const { substitute, ...resolved } = replaceEntryValues(settings as JsonValue, read, secrets) as Settings;
-  // Remove the entry point's Secret from `variablesFrom`. The job then has the same digest as if the values were in the
-  // spec, so moving them from the spec to the Secret triggers no new render.
+  // Remove the entry point's Secret from `variablesFrom`, so that the job's digest is the same whether the values are
+  // in the spec or in the Secret. Moving them to the Secret then triggers no new render.
   const { variablesFrom = [], ...rest } = substitute!;
   const others = variablesFrom.filter(({ name }) => !name.endsWith(ENTRY_VALUES_SUFFIX));
   const isUnused = others.length === 0 && equalJson(rest, { strategy: "WithVariables", strict: true });

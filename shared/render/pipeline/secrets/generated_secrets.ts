@@ -62,9 +62,11 @@ export function recordGeneratedSecrets(
 }
 
 /**
- * Lists the Secrets with generated values in a Render (stored snapshot of manifests). If the Render does not record
- * them, as with Convoy 0.5.0, it lists all of the Secrets, unless the status shows that the chart is deterministic
- * (`inputs.pure`) or has no `inputs` for this Render.
+ * Lists the Secrets with generated values in a Render.
+ *
+ * Some Renders do not record this list, such as those of Convoy 0.5.0. The function then assumes that all Secrets have
+ * generated values. It returns none if the Render is not from a chart (`inputs` is unset in `status.renders`), or if
+ * the chart is deterministic (`inputs.pure`).
  */
 export function listGeneratedSecrets(release: Release, renderRef: string, render: Content): readonly GeneratedSecret[] {
   if (render.generatedSecrets) return render.generatedSecrets;

@@ -15,8 +15,8 @@ import { secretData } from "../secrets/secret_data.ts";
 import { tryGetRender } from "./store.ts";
 
 /**
- * The maximum number of Renders that are due for deletion, but are kept for their generated values. Without a limit,
- * all Renders would be kept for a chart that gives its Secret a new name in each rollout.
+ * The maximum number of expired Renders to keep for their generated values. Some charts give their Secret a new name in
+ * each rollout, so without a limit none of their Renders would ever be deleted.
  */
 const MAX_RENDERS = 20;
 
@@ -27,8 +27,8 @@ const MAX_RENDERS = 20;
 const results = new LRUCache<string, string[]>(limitEntries(10_000));
 
 /**
- * From the `expired` Renders, which are due for deletion, selects those in which a Secret has a generated value that no
- * later Render has.
+ * Selects the Renders in `expired` that must not be deleted yet. Such a Render has a generated value in a Secret, and
+ * no later Render has that value.
  */
 export async function selectLastCopies(
   client: KubeClient,
@@ -46,10 +46,11 @@ export async function selectLastCopies(
   for (const [at, row] of rows.entries()) {
     if (row.inputs?.pure || !expired.includes(row.renderRef)) continue;
     const render = await tryGetRender(client, release.metadata, row.renderRef);
-    // If a key's whole text is a generated value, keep this Render unless a later one has the same value, because a
-    // user may have overridden the value by mistake. For any other key, such as a URL that contains the password, it is
-    // enough that a later Render has the key. Such a key can change routinely, while the generated value stays the
-    // same.
+    // This Render can be deleted if later Renders cover each of its generated keys:
+    // - If the key holds only a generated value, a later Render must have that value. A user may have overridden the
+    //   value by mistake, and then needs the old one back.
+    // - If the key also holds other text, such as a URL around a password, a later Render only needs to have the key.
+    //   The URL can change routinely while the password stays the same.
     const isWhole = (secret: Unstructured, key: string): boolean =>
       render?.clusterValues?.some((one) => one.secret === identifySecret(secret) && one.key === key && !one.spans) ??
         false;

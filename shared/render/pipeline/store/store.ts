@@ -33,15 +33,21 @@ const MAX_BYTES = 256 * 2 ** 20;
 const CACHE_BYTES = 32 * 2 ** 20;
 /** The annotation on a Render's first chunk that records which text a diff hides. See `recordHiddenSpans`. */
 const HIDDEN_SPANS = "convoy.kumodo.io/hidden-spans";
-/** The annotation on a Render's first chunk that holds the result of `recordLookupSpans`. */
+/**
+ * The annotation on a Render's first chunk that lists the lines that contain a value from a `lookup` of a Secret. A
+ * plan masks these lines.
+ */
 const LOOKUP_SPANS = "convoy.kumodo.io/lookup-spans";
-/** The annotation on a Render's first chunk that holds `RenderContent.clusterValues` as JSON. */
+/** The annotation on a Render's first chunk that lists, as JSON, the Secret keys whose values come from the cluster. */
 const CLUSTER_VALUES = "convoy.kumodo.io/cluster-values";
-/** The annotation on a Render's first chunk that holds `RenderContent.generatedSecrets` as JSON. */
+/** The annotation on a Render's first chunk that lists, as JSON, the Secrets that have generated values. */
 const GENERATED_SECRETS = "convoy.kumodo.io/generated-secrets";
-/** The annotation on a Render's first chunk that holds `RenderContent.valuesDigest`. */
+/** The annotation on a Render's first chunk that holds the digest of the Helm values. */
 const VALUES_DIGEST = "convoy.kumodo.io/values-digest";
-/** The annotation on a Render's first chunk that holds `RenderContent.outlines`. */
+/**
+ * The annotation on a Render's first chunk that summarizes each application's last successful build. It is used by a
+ * Release that converts an Argo CD or Flux repository.
+ */
 const OUTLINES = "convoy.kumodo.io/outlines";
 
 /** A stored render. The objects are shared and frozen. */

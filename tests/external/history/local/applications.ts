@@ -11,7 +11,7 @@ import { normalizeGitUrl } from "../../../../shared/base/net/mod.ts";
 import { tryParseDocuments } from "../../../../shared/base/yaml/mod.ts";
 import { type Checkout, parseObjects } from "./checkout.ts";
 
-/** The objects, or why there are none. */
+/** The rendered objects, or a message that says why the application could not be rendered. */
 export type Output = JsonObject[] | string;
 
 export interface Application {
@@ -19,9 +19,9 @@ export interface Application {
   inputs: string;
   /** The names of the charts that it downloads. */
   charts?: string[];
-  /** The ConfigMaps that it reads from its cluster. */
+  /** The ConfigMaps that a HelmRelease names in `valuesFrom`. */
   configMaps?: JsonObject[];
-  /** The chart repositories of its kustomization. */
+  /** The repository URLs in the `helmCharts` of the application's `kustomization.yaml`. */
   registries?: string[];
   /** @param isFresh whether to render again instead of returning a cached output */
   render(isFresh?: boolean): Output;
@@ -72,8 +72,8 @@ export class ApplicationFinder {
   readonly #parents = new WeakMap<object, string[]>();
 
   /**
-   * Lists the files that may define Applications or AppProjects. To discover applications, `find` renders only the
-   * Applications whose folder has such a file. The others are rendered only if a commit changes their inputs.
+   * Lists the files that may define Applications or AppProjects. `find` renders an Application only if its folder has
+   * such a file, to discover its children. Any other Application is rendered only if a commit changes its inputs.
    */
   #listParents(tree: Checkout): string[] {
     return this.#parents.getOrInsertComputed(

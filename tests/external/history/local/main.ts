@@ -101,9 +101,9 @@ Deno.exitCode = totals.wrong === 0 && totals.objects > 0 ? 0 : 1;
 
 interface Expected {
   changes: { id: string; after: JsonObject | undefined; isRandom(): boolean }[];
-  /** The applications whose inputs the commit changes, and that Helm, Kustomize or Flux cannot render. */
+  /** The render errors of Helm, Kustomize or Flux for the applications that the commit affects. */
   failures: string[];
-  /** Whether Helm, Kustomize or Flux fails to render one of these applications after the change. */
+  /** Whether Helm, Kustomize or Flux fails to render the new version of an application that the commit affects. */
   lacksNewVersion?: boolean;
 }
 
@@ -167,15 +167,16 @@ function addChanges(expected: Expected, key: string, ...sides: (Application | un
     expected.changes.push({
       id: `${!from ? "Added" : to ? "Changed" : "Removed"} ${formatId((to ?? from)!)}`,
       after: to,
-      // Render up to six more times, because a template that picks among a few values can pick the same one again.
+      // The object is random if another render of the same commit gives different content. Try up to six times, because
+      // a template that picks among a few values can repeat its pick.
       isRandom: () => to !== undefined && [1, 2, 3, 4, 5, 6].some((index) => !rerun(index).includes(canonicalJson(to))),
     });
   }
 }
 
 /**
- * Lists the differences between the plan and the changes that rendering with Helm, Kustomize and Flux shows. It ignores
- * namespaces, because Helm and Kustomize leave it to the cluster to fill in the default namespace.
+ * Compares the plan with the expected changes, which come from rendering with Helm, Kustomize and Flux. Returns the
+ * differences. It ignores namespaces, because Helm and Kustomize do not fill in the default namespace.
  */
 function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanReport, written: JsonObject[]): string[] {
   const listed = report.releases.flatMap(({ diff }) => diff === undefined ? [] : report.diffs[diff]!.objects)
@@ -196,8 +197,8 @@ function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanRepor
 }
 
 /**
- * Lists the diffs that only the local plan or only the server's plan has. It ignores the names of Releases, because
- * they can differ: a local plan names the top-level Release after the file of the top-level Argo CD or Flux object.
+ * Lists the diffs that only the local plan or only the server's plan has. It ignores Release names, because the two
+ * plans can name the top-level Release differently. The local plan derives that name from a file name.
  */
 function compareReports(...reports: [PlanReport, PlanReport]): string[] {
   const [local, served] = reports.map(({ releases, diffs }) =>
@@ -220,7 +221,10 @@ function formatId(object: JsonObject): string {
   return `${object.kind} ${getString(object, "metadata", "name")}`;
 }
 
-/** Omits the metadata, to which each tool adds its own, and null fields, which a server drops. */
+/**
+ * Formats an object for comparison. It omits the metadata, because each tool adds different metadata. It also omits
+ * null fields, because an API server drops them.
+ */
 function formatContent(object: JsonObject): string {
   const { metadata: _, ...content } = object;
   return formatId(object) + canonicalJson(JSON.parse(stringifyJson(content), (_, value) => value ?? undefined));

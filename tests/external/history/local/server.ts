@@ -46,7 +46,7 @@ export class Server implements AsyncDisposable {
 
   /**
    * Creates the ConfigMaps that an application reads, because the simulated clusters start empty. Also creates a
-   * HelmRegistry for each of its chart repositories, which are on loopback.
+   * HelmRegistry for each of the application's chart repositories.
    */
   async prepare(rootIndex: number, { configMaps = [], registries = [] }: Application): Promise<void> {
     const client = await this.system.cluster(this.roots[rootIndex]!.cluster.name).client();
@@ -100,8 +100,8 @@ export class Server implements AsyncDisposable {
   }
 
   /**
-   * Points `branch` to a new commit that has the files of `commit`, and whose parent is the last copy made for `main`.
-   * The server then need not fetch the repository's long history.
+   * Copies the files of `commit` into a new commit, and points `branch` to it. The new commit's parent is the current
+   * tip of `main`, which is also such a copy. So the server need not fetch the repository's long history.
    */
   async #copy(commit: string, branch: string): Promise<string> {
     const { repository } = this.system;

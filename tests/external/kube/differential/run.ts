@@ -122,7 +122,7 @@ async function runBlock<K extends TestKind>(
   await fc.assert(property, {
     seed,
     numRuns: BLOCK_SIZE,
-    // The default plugins would throw instead of reporting.
+    // Turn off fast-check's default plugins, which throw on a failure. The code below reports the failure instead.
     noDefaultPlugins: true,
     plugins: [fc.interruptAfterTimeLimit(60_000), () => ({ onAllRunsComplete: details.resolve })],
   });

@@ -1,6 +1,6 @@
 /**
- * An Argo CD app of apps with self-heal. A commit changes the spec of an even-numbered application, and the files of an
- * odd-numbered one.
+ * Sets up the soak test for Argo CD, as an app of apps with self-heal. For an even-numbered application, each commit
+ * changes `spec.source.path` of the Application. For an odd-numbered one, it changes only the files in that path.
  * @module
  */
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * A parent Kustomization that applies a HelmRelease for each even-numbered application, and a Kustomization for each
- * odd-numbered one.
+ * Sets up the soak test for Flux. A parent Kustomization applies a HelmRelease for each even-numbered application, and
+ * a Kustomization for each odd-numbered one.
  * @module
  */
 import { NAMESPACES } from "../../../../shared/api/mod.ts";

@@ -18,8 +18,8 @@ type Deployer = "Convoy" | Tool["title"];
 
 const FLAGS = ["--yes", "--timeout=120"];
 /**
- * How long to wait for `convoy status` to suggest how to recover from an interrupted switch. The status can show a
- * killed command as running for up to a minute.
+ * How long to wait until `convoy status` suggests a recovery command after an interrupted switch. The wait is long
+ * because the status can show a killed `convoy switch` as running for up to a minute.
  */
 const GAP_MS = 120_000;
 const MAX_REFUSALS = 30;
@@ -33,7 +33,10 @@ export interface Reporter {
 
 export class Mover {
   #version = 1;
-  /** The number of writes in the audit log when the last command had ended. */
+  /**
+   * How many writes of the application the audit log had when `deploy` started. Only the tool that should now deploy
+   * the application may make further writes.
+   */
   #checkedWrites = 0;
   readonly #release: string;
 
@@ -44,8 +47,8 @@ export class Mover {
   /**
    * Switches the application to Convoy, or back to Argo CD or Flux. Call it right after the newest commit has been
    * applied.
-   * @returns whether `victim`, the process to kill during the switch, was killed. It is not if the command ends before
-   * the random moment chosen for the kill.
+   * @param victim the process to kill at a random moment during the switch
+   * @returns whether `victim` was killed. It is false if the command ended before that moment
    */
   async move(target: Deployer, random: Random, victim?: Victim): Promise<boolean> {
     const args = ["switch", this.#release, ...target === "Convoy" ? [] : ["--back"]];
@@ -165,9 +168,9 @@ export class Mover {
   }
 
   /**
-   * Lists the tools that are set to deploy the application. It first waits until the application's Release has
-   * `observeOnly` off if and only if the `ROOT` Release, which generates it, lists the application as switched to
-   * Convoy.
+   * Lists the tools that are set to deploy the application. It first waits until the application's Release agrees with
+   * the `ROOT` Release, which generates it. If `ROOT` lists the application as switched to Convoy, `observeOnly` must
+   * be off, and otherwise it must be on.
    */
   async #listDeployers(): Promise<Deployer[]> {
     const { fleet: { convoy, tool, site }, application } = this;
@@ -184,7 +187,7 @@ export class Mover {
     return tool.isActive(object) && tool.isUpdated(object) ? [tool.title] : [];
   }
 
-  /** Returns what a person needs to look into a failure. */
+  /** Returns the application's Argo CD or Flux object and the output of `convoy status`, to help debug a failure. */
   async describe(): Promise<string> {
     const { fleet: { convoy, tool, site }, application: { name } } = this;
     const { resource, namespace } = tool.locate(this.application);

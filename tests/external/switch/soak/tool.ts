@@ -4,7 +4,10 @@ import type { TestRepository } from "../../../support/sources/repository.ts";
 import type { ControlPlane } from "../../kube/control_plane.ts";
 
 export const ROOT = "prod";
-/** Each application is a ConfigMap of its name in this namespace, with the key `version`. */
+/**
+ * Each application deploys one ConfigMap to this namespace. The ConfigMap is named after the application, and has the
+ * key `version`.
+ */
 export const NAMESPACE = "apps";
 
 export type Files = Record<string, string>;
@@ -20,8 +23,9 @@ export interface Site {
 export interface Application {
   name: string;
   /**
-   * Selects one of two variants of the application. With Flux, it is a Kustomization or a HelmRelease. With Argo CD, a
-   * new version changes either the Application's path or only the files in that path.
+   * Whether the number in the application's name is even. With Flux, an even application is a HelmRelease, and an odd
+   * one is a Kustomization. With Argo CD, each version of an even application has its own path, while an odd
+   * application keeps one path.
    */
   isEven: boolean;
 }
@@ -30,7 +34,7 @@ export interface Tool {
   title: "Argo CD" | "Flux";
   /** The value of `convoy bootstrap --from`. */
   from: string;
-  /** The default number of switches. */
+  /** The default number of round trips. A round trip switches an application to Convoy and back. */
   count: number;
   /** Returns the files that belong to no application. */
   buildCommon(url: string): Files;
@@ -39,7 +43,7 @@ export interface Tool {
    * Starts the tool's controllers, and creates the parent: the Application or Kustomization that applies all others.
    */
   start(site: Site, stack: AsyncDisposableStack): Promise<void>;
-  /** Does what the tool's webhook does for a commit to these applications. */
+  /** Tells the tool that a commit has changed these applications, as a Git webhook would. */
   announce(site: Site, changed: Application[]): Promise<void>;
   locate(application: Application): { resource: Resource; namespace: string; release: string };
   /** Whether the tool applies the application's objects. */

@@ -144,8 +144,8 @@ export const FLEET: Record<string, Action> = {
       const { code, err } = await world.run(["wait", "root", "--revision", revision, "--timeout", "55"]);
       await world.runUntil(() => false, world.platform.lagMs);
       if (due && code !== 0) world.report({ rule: "root/waits", message: err });
-      // Do not check a Release that the command lists with "still waits". It has received the commit, but something
-      // blocks its rollout, so its conditions do not report a success.
+      // Skip a Release that the command lists with "still waits". It has received the commit, but its rollout is
+      // blocked, so the test cannot expect it to have succeeded.
       const claims = children.filter(({ app }) => app.has("set") || !err.includes(`/${app.name} still waits: `))
         .filter((release) => !editsUncreatedChild(world, release, revision))
         .filter(({ app, isHeld }) => !isHeld && !app.currentSettings.isManual)
@@ -194,8 +194,8 @@ export const FLEET: Record<string, Action> = {
 };
 
 /**
- * Whether the commit edits only the application's files, while the root Release has yet to create the application's
- * Release from Git. That Release's result then counts for the commit that added its manifest, not for this one.
+ * Whether the root Release has yet to create this Release, and `commit` leaves the Release's spec unchanged. Convoy
+ * then reports the Release's result for the earlier commit that added its manifest, and not for `commit`.
  */
 function editsUncreatedChild(world: World, release: ReleaseModel, commit: string): boolean {
   const { app } = release;

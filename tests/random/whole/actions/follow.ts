@@ -65,7 +65,7 @@ export const FOLLOW: Record<string, Action> = {
         .map(({ app }) => ["follow", app.name, "repair"]),
   }),
 
-  /** `withdraw APP SECONDS` removes `cart` from Git, and restores it before the other tool has pruned it. */
+  /** `withdraw APP SECONDS` removes `cart` from Git, and restores it before Argo CD or Flux has pruned it. */
   withdraw: onApp({
     weight: 20,
     followers: ["follow", "handover"],
@@ -79,8 +79,8 @@ export const FOLLOW: Record<string, Action> = {
       migration.withdrawn.add("cart");
       await commit(world, app, { ...before, tags });
       await world.runUntil(() => false, Number(seconds) * 1000);
-      // The second commit needs a new step of the script. A commit triggers a fetch through an annotation that holds
-      // the step number, so a second commit in the same step would trigger none.
+      // Start a new step. The test triggers each fetch by writing the step number to an annotation. Within one step,
+      // the annotation would not change, so Convoy would not fetch the second commit at once.
       world.beginStep();
       await commit(world, app, before);
       await migration.deploy();
@@ -116,8 +116,8 @@ export const FOLLOW: Record<string, Action> = {
         if (hasRecord) migration.switched.add(one);
         if (code !== 0) migration.interrupted.add(one);
         else if (!hasRecord) migration.interrupted.delete(one);
-        // Check the result only if the command succeeded and covered this application. The application has no Release
-        // if the last commit that Convoy has seen removes it.
+        // Check the result only if the command succeeded and covered this application. `release` is undefined if Convoy
+        // last fetched a commit without the application.
         if (code !== 0 || !live || !release || !(target === "cart" || out.includes(`/${nameObject(app, one)} `))) {
           continue;
         }

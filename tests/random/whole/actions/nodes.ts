@@ -1,4 +1,4 @@
-/** The loss of a node during a rollout. @module */
+/** A test action that makes a node stop reporting during a rollout. @module */
 import { setNodeLost } from "../../../harness/platform/nodes.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
@@ -15,8 +15,8 @@ const LOSS_MS = 120_000;
 const ROLLOUT_MS = 60_000;
 
 /**
- * Whether the Release is the first of its application's Releases to get each commit, and losing a node cannot affect
- * another rollout on any cluster.
+ * Whether the test may take a node down during this Release's rollout. The Release must get each commit before the
+ * application's other Releases. The lost node must also be unable to affect any other rollout.
  */
 function canLoseNode(release: ReleaseModel, world: World): boolean {
   const { app, live } = release;

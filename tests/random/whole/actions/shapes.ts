@@ -1,4 +1,8 @@
-/** Commits that rename, move, split, replace or remove a ReleaseSet. Only a confirmed removal deletes its objects. @module */
+/**
+ * Test actions that rename, move, split, replace or remove a ReleaseSet in Git. Only a confirmed removal may delete the
+ * objects that the ReleaseSet has deployed.
+ * @module
+ */
 import { CONFIG_MAPS, RELEASES } from "../../../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import type { App } from "../model/app.ts";
@@ -70,7 +74,7 @@ export async function checkShapes(world: World): Promise<void> {
     const observation = getObservation(app);
     const had = (shape: Shape): boolean => app.revisions.some(({ value }) => value.shape === shape);
     // In the shape `releases`, the parent Release applies Releases without a ReleaseSet. Removing those needs no
-    // confirmation, because it stays within the parent's limit on deletions.
+    // confirmation, because their number is within the parent's limit on deletions.
     const mayUninstall = had("none") && (observation.isConfirmed || had("releases"));
     const key = { namespace: "default", name: nameShaped(app) };
     for (const [index, cluster] of SHAPE_CLUSTERS.entries()) {

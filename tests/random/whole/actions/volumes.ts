@@ -24,7 +24,7 @@ function runsNewest(world: World, release: ReleaseModel): boolean {
   return newest !== undefined && release.contains(newest) && hasSucceeded(world, release);
 }
 
-/** Whether nothing, such as a pin, a pause or a fault, can keep the Release from deploying a commit or rolling back. */
+/** Whether the Release is free to deploy a commit and to roll back. A pin, a pause or a fault can prevent that. */
 function isUndisturbed(world: World, release: ReleaseModel): boolean {
   const { app } = release;
   const isFree = !app.has("set") || (world.getSet(app).pins.size === 0 && world.getSet(app).pausedStep === undefined);

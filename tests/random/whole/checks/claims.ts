@@ -111,9 +111,9 @@ const STATEMENTS = {
   hasRun: (subject) => !hasRun(subject) && "the revision has never run there",
 
   /**
-   * Like `hasRun`, but exempts the Releases that a commit status on the Git host ignores. These are observe-only,
-   * retired (uninstalled) or missing, or their ReleaseSet no longer selects their cluster. A Release that its
-   * ReleaseSet has yet to create is not exempt.
+   * Checks that the commit has run on the Release's cluster, unless commit statuses on the Git host ignore the Release.
+   * They ignore it if it is observe-only, retired (uninstalled) or missing, or if its ReleaseSet no longer selects its
+   * cluster. They do not ignore a Release that its ReleaseSet has yet to create.
    */
   hasRunUnlessExcluded(subject) {
     const { world, release, commit } = subject;
@@ -200,7 +200,7 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     // A set can start the next rollout between the command's last read and its exit, before any time has passed.
     const current = reporter === "sync --wait" && release.app.has("set") ? release.since(world.now) : [release.live];
     // If the command has waited, accept any state that the cluster had during the wait. While the command waits for
-    // Pods to stay up, a later rollout can replace the one that it reports.
+    // Pods to stay up, a later rollout can replace the rollout that the command reports.
     const hasWaited = reporter.includes("wait") && madeAt < world.now;
     const snapshots = lagMs === 0 && !hasWaited ? current : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);

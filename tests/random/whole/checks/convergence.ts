@@ -49,7 +49,7 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
     return `its objects are ${JSON.stringify(live)}`;
   }
   if (app.has("reloads") && live.objects["web"]) {
-    // Compare only with states since the last reinstallation, because no Pod from before it still runs.
+    // Ignore the snapshots from before the Release was last uninstalled, because the Pods of that time no longer run.
     const installed = release.snapshots.findLastIndex(({ objects }) => !objects["web"] && !objects["config"]) + 1;
     const first = release.snapshots.slice(installed).find(({ objects }) => objects["web"] && objects["config"]);
     const isSame = first?.objects["config"] === live.objects["config"];

@@ -1,4 +1,7 @@
-/** During a migration, exactly one tool deploys each application, or Convoy says that none does. @module */
+/**
+ * Checks that exactly one tool deploys each application during a migration, or else Convoy reports that none does.
+ * @module
+ */
 import { SWITCH_RECORD } from "../../../../shared/api/mod.ts";
 import { FOLLOWED_NAMES, nameRelease } from "../model/followed.ts";
 import type { Migration } from "../model/migration.ts";
@@ -7,8 +10,8 @@ import type { Violation } from "../violation.ts";
 import { CATCH_UP_MS, type World } from "../world.ts";
 
 /**
- * The time in which Convoy must notice a change of an Argo CD or Flux object, or of the Release that follows the
- * repository. It does not apply while an injected fault is active.
+ * How long Convoy may take to notice a change of an Argo CD or Flux object, or of the root Release. This limit does not
+ * apply while an injected fault is active.
  */
 const NOTICE_MS = 3_000;
 
@@ -27,8 +30,8 @@ export async function checkWriters(world: World, { app, tool }: Migration): Prom
 }
 
 /**
- * Runs `checkWriters`, and checks that `convoy status` reports an application that neither tool deploys. That can only
- * happen after `convoy switch` has stopped the other tool, so other applications are skipped.
+ * Runs `checkWriters`. Also checks that `convoy status` says so if neither tool deploys an application. Only `convoy
+ * switch` can cause that, so this checks only the applications for which the command has stopped Argo CD or Flux.
  */
 export async function checkDeployers(world: World, migration: Migration): Promise<void> {
   await checkWriters(world, migration);
@@ -68,7 +71,8 @@ async function findViolation(world: World, migration: Migration, name: string): 
 
 /**
  * Whether `convoy switch` may still appear to be running. The command records its deadline, `until`, in an annotation,
- * which stays if the command is killed. After a clock jump, timers fire late, so even an expired deadline counts.
+ * which stays if the command is killed. After a clock jump, this returns true even past the deadline, because timers
+ * then fire late.
  */
 function mayBeSwitching(world: World, { object }: ToolObject): boolean {
   const { until } = JSON.parse(object.metadata.annotations?.[SWITCH_RECORD] ?? "{}");

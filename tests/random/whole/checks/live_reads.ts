@@ -67,8 +67,8 @@ export async function checkLiveReads(world: World, release: ReleaseModel): Promi
     if (status !== 403) cluster.report("access", `${query} returns ${status} to a user without the permission`);
   }
   const replies = await read(world, release, editor, queries);
-  // A read must cause no write, except to these kinds shortly after an injected fault. The read may be the first
-  // request to meet an outage, which the controllers then record in these objects.
+  // Reads must not cause writes. Shortly after an injected fault, writes to these kinds are allowed: the read may be
+  // the first request to hit an outage, and the controllers then record that outage.
   const writable = world.isCalm(5_000) ? [] : ["clusters", "releases", "releasesets", "events"];
   const written = platform.lagMs > 0 ? [] : world.writes.slice(writes).filter((kind) => !writable.includes(kind));
   if (written.length > 0) cluster.report("write", `reading has written to ${written}`);

@@ -34,8 +34,8 @@ function listChanges(app: App, before: Followed, after: Followed): string[] {
     const [from, to] = [before.tags[name], after.tags[name]];
     if (from === to) return [];
     const action = !from ? "Install" : to ? "Update" : "Uninstall";
-    // The plan shows no removed tag when an Argo CD Application is deleted. These Applications have no finalizer, so
-    // Argo CD leaves their objects on the cluster.
+    // When an Argo CD Application is deleted, expect no `-  tag:` line in the diff. These Applications have no
+    // finalizer, so Argo CD leaves their objects on the cluster.
     const lost = to || usesFlux(app) ? from : undefined;
     return [action, nameObject(app, name), lost && `-  tag: ${lost}`, to && `+  tag: ${to}`].filter(Boolean).join(" ");
   });

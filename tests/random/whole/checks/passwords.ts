@@ -1,4 +1,4 @@
-/** A value that a chart has generated never changes while its Secret exists. @module */
+/** Checks that a chart's generated value never changes while its Secret exists. @module */
 import { type Secret, SECRETS } from "../../../../shared/api/mod.ts";
 import { followResource } from "../model/cluster_reader.ts";
 import { TARGET_NAMESPACE } from "../model/fixtures.ts";

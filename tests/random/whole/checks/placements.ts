@@ -7,8 +7,8 @@ import { CATCH_UP_MS, type World } from "../world.ts";
 import type { Claim } from "./claims.ts";
 
 /**
- * For each state that `convoy status --revision` reports, whether the cluster must run the commit (true) or must not
- * (false). In the other states, the cluster may have objects from both before and after the commit.
+ * Maps states of `convoy status --revision` to whether the cluster must run the commit (true) or must not (false). In
+ * an unlisted state, the cluster may have objects from both before and after the commit.
  */
 const HAS_COMMIT: Partial<Record<Placement, boolean>> = {
   Deployed: true,
@@ -18,8 +18,8 @@ const HAS_COMMIT: Partial<Record<Placement, boolean>> = {
 };
 
 /**
- * Checks `convoy status --revision` of each commit against the clusters. Returns a `Claim`, for the caller to verify,
- * for each Release on which the newest commit is `Deployed`. It claims that the commit's objects have been healthy.
+ * Checks `convoy status --revision` of each commit against the clusters. Returns a `Claim` for each Release on which
+ * the newest commit is `Deployed`. The caller uses these to verify that the commit's objects have been healthy.
  */
 export async function checkPlacements(world: World): Promise<Claim[]> {
   const claims: Claim[] = [];
@@ -50,8 +50,8 @@ function checkPlacement(world: World, release: ReleaseModel, commit: Commit, sta
     });
   if (state === "Unknown") report("this version has written all records");
   if (hasCommit === undefined) return;
-  // The cluster may have the commit's objects although this Release has not deployed them. Skip the check if the
-  // Release has been observe-only, or if a deleted Release has left its objects behind.
+  // Skip the check if the Release has been observe-only, or if a deleted Release has left its objects behind. The
+  // cluster may then have the commit's objects although this Release has not deployed them.
   if (!hasCommit && (release.hasOrphans || release.lastObservedStep >= commit.step)) return;
   // After an injected fault, a started rollout may still be reported as Waiting, because its status write can hang.
   if (state === "Waiting" && !world.isCalm(CATCH_UP_MS)) return;

@@ -152,8 +152,8 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   if ((release.requests.deleted ?? release.requests.dropped) !== undefined || release.isUnmatched) return;
   // A child that is no longer in Git follows its source until the prune is confirmed.
   if (app.currentSettings.isRemoved && release.lastAbsentStep < world.step) return;
-  // Skip an application that was removed from Git while its ReleaseSet still has the old spec. The set keeps that spec
-  // until a user confirms the prune, and uses it even for Releases that it has yet to create.
+  // Skip an application that is gone from Git if its ReleaseSet still has the old spec. The set keeps that spec until a
+  // user confirms the prune, and even creates new Releases from it.
   const isKept = world.readSet(app)?.spec.overrides?.every(({ spec }) => !spec?.allowEmpty) ?? app.has("set");
   if (app.currentSettings.isRemoved && isKept) return;
   const planned = report.releases.find((planned) => planned.name === name);

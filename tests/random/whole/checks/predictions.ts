@@ -31,8 +31,8 @@ export interface Prediction {
   /** The predictions of the same plan that no rollout has confirmed yet, if that plan is complete. */
   unconfirmed: Set<string> | undefined;
   /**
-   * When the check first found the rollout finished with changes that differ from the plan's. The watches get `lagMs`
-   * from then to catch up.
+   * When the test first saw that the effects of the finished rollout differ from the plan. Its watches of the cluster
+   * may be behind, so it reports the difference only if it is still there `lagMs` later.
    */
   settledAt?: number;
 }

@@ -95,8 +95,8 @@ export function isHeldBySet(world: World, release: ReleaseModel, version: Versio
   if (!lastUpdate || world.lastFaultStep >= lastUpdate.step || world.platform.lagMs > 0) return false;
   if (app.has("follow") || release.hasRun(version) || release.deploying.length === 0) return false;
   const set = world.getSet(app);
-  // If the ReleaseSet no longer selects the Release's cluster, pausing the set blocks that Release only if the pause
-  // came first.
+  // If the ReleaseSet no longer selects the Release's cluster, a pause of the set blocks the Release only if the pause
+  // came before the set dropped that cluster.
   const left = app.settings[app.settings.findLastIndex(({ value }) => !value.isNarrowed) + 1];
   if (release.isUnmatched) return world.isKnown(set.pausedStep) && set.pausedStep! < (left?.step ?? 0);
   if (world.isKnown(set.pausedStep)) return true;

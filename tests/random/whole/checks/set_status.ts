@@ -122,8 +122,8 @@ export function checkSetStatus(
     if (!image.startsWith("web:") || !isNew("running", image)) continue;
     const snapshots = world.listReleases(app).flatMap(({ snapshots }) => snapshots);
     if (snapshots.some(({ objects }) => objects["web"]?.split(" ")[0] === image)) continue;
-    // Accept an image that the test has set directly on the cluster, if a Release was observe-only. Such a Release
-    // reports the live image, regardless of who set it.
+    // An observe-only Release reports the live image, regardless of who set it. So accept the image that the test sets
+    // to cause drift, if a Release has had that drift and has been observe-only.
     const hasObservedDrift = world.listReleases(app).some(({ lastObservedStep, snapshots }) =>
       lastObservedStep >= 0 && snapshots.some(({ drifted }) => drifted.includes("web"))
     );

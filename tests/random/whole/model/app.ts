@@ -181,7 +181,10 @@ export interface Content {
    * @default 1
    */
   size?: number;
-  /** The trait `annex` adds two Releases, and a ConfigMap that moves between them. True if it is in the second. */
+  /**
+   * An app with the trait `annex` has two extra Releases, and a ConfigMap that moves between them. True if the
+   * ConfigMap is in the second Release.
+   */
   isMoved?: boolean;
   /** With `folders`, the defect of any of them. */
   defect?: Defect | undefined;

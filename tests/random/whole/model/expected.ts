@@ -31,8 +31,9 @@ export const CRASHING = "bad-crash-8s";
 export const DEFECT_TAGS: Record<string, string> = { image: "broken", crash: CRASHING, relapse: "bad-crash-55s" };
 
 /**
- * Returns a database URL with characters that Go's JSON encoder escapes. It must not contain an application's name.
- * Convoy would take that application for the database, and keep the Secret while its PersistentVolumeClaim exists.
+ * Returns a database URL with characters that Go's JSON encoder escapes. The URL must not contain an application's
+ * name. Otherwise Convoy would mistake that application for the database, and keep the Secret while that application
+ * has a PersistentVolumeClaim.
  */
 export function formatPassword(token: string): string {
   return `postgres://u:${PASSWORD_CORE}${token}@db/x?y=1&z=2`;

@@ -85,8 +85,9 @@ function buildPod(app: App, name: string, own: string, tag: string, labels: obje
 }
 
 /**
- * Whether the Pods mount their configuration as a directory, and so need `restartOnConfigChange: true` to restart.
- * Other Pods read environment variables, and restart by default.
+ * Whether the Pods mount their configuration as a directory, instead of reading it from environment variables. A
+ * changed directory restarts the Pods only with `restartOnConfigChange: true`. Changed variables restart them by
+ * default.
  */
 function mountsConfig(app: App): boolean {
   return app.has("reloads") && app.has("kustomize");

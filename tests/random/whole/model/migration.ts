@@ -7,7 +7,7 @@ import type { App } from "./app.ts";
 import { FIRST_FOLLOWED, type Followed, usesFlux } from "./followed.ts";
 
 export class Migration {
-  /** The applications that `convoy switch` has, at any time, stopped Argo CD or Flux from deploying. */
+  /** The applications whose Argo CD or Flux object `convoy switch` has stopped at least once. */
   readonly switched = new Set<string>();
   /** The applications whose last `convoy switch` or `convoy switch --back` has failed. */
   readonly interrupted = new Set<string>();

@@ -1,6 +1,7 @@
 /**
- * Builds the Git files of one application in several layouts, called shapes. For example, it can be one ReleaseSet, two
- * ReleaseSets, plain Releases, or absent. Each manifest is applied by one of two parent Releases.
+ * Builds the Git files of one application in several layouts, called shapes. For example, the application can be one
+ * ReleaseSet, two ReleaseSets, plain Releases, or absent. One of two parent Releases applies each ReleaseSet or
+ * Release.
  * @module
  */
 import { API_VERSION } from "../../../../shared/api/mod.ts";

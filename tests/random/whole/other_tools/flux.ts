@@ -1,4 +1,4 @@
-/** Imitates Flux, with a GitRepository, a parent Kustomization and a HelmRelease for each application. @module */
+/** Imitates Flux. One GitRepository and one parent Kustomization supply a HelmRelease for each application. @module */
 import { NAMESPACES } from "../../../../shared/api/mod.ts";
 import { equalJson, type JsonObject } from "../../../../shared/base/json/mod.ts";
 import { getField } from "../../../../shared/base/json_fields/mod.ts";

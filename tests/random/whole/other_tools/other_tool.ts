@@ -1,4 +1,4 @@
-/** The interface of the imitations of Argo CD and Flux. They act only when the test calls them. @module */
+/** The interface that the fake Argo CD and the fake Flux share. They act only when the test calls them. @module */
 import { CONFIG_MAPS } from "../../../../shared/api/mod.ts";
 import type { KubeClient, KubeObject } from "../../../../shared/kube/client/mod.ts";
 import type { Followed } from "../model/followed.ts";
@@ -10,7 +10,7 @@ export interface ToolObject {
   object: KubeObject;
   /** Whether the tool applies the manifests of `object`, which is an Application or a HelmRelease. */
   writes: boolean;
-  /** Whether `writes` is true and the tool also still updates `object` from Git, so that new commits are deployed. */
+  /** Whether new commits reach the cluster. That needs `writes`, and the tool must also update `object` from Git. */
   deploys: boolean;
 }
 
@@ -18,8 +18,8 @@ export interface OtherTool {
   readonly title: string;
   install(): Promise<void>;
   /**
-   * Applies and prunes the commit's Applications or HelmReleases, as the parent Application or Kustomization would. The
-   * objects that a removed one has deployed stay on the cluster.
+   * Applies and prunes the commit's Applications or HelmReleases, as the parent Application or Kustomization would.
+   * Pruning an Application or HelmRelease leaves its deployed objects on the cluster.
    */
   fetch(commit: Followed): Promise<void>;
   /**

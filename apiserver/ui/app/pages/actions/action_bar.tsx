@@ -41,9 +41,9 @@ export interface Action {
   /** The state that the preview depends on. If it changes, the user has to review the action again. */
   basis: unknown;
   /**
-   * For a rollback, the current pins as JSON. If they change while the dialog is open, another user has probably just
-   * rolled back. The dialog then omits its button to review the updated action, because a second rollback would go back
-   * one version further.
+   * For a rollback, the current pins as JSON. A rollback sets a pin, which holds a Release or a step of a ReleaseSet at
+   * one version. If the pins change while the dialog is open, another user has probably just rolled back. The dialog
+   * then hides its "Review again" button, because a second rollback would go back one version further.
    */
   pins?: string;
   /** Whether the user can confirm before the server's preview has loaded. Set it for actions needed in an incident. */

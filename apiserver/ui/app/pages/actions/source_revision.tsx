@@ -18,8 +18,9 @@ export function SourceRevision({ release }: { release: Release }): JSX.Element {
   const revision = (data?.status?.artifact ?? data?.status?.artifacts?.[0])?.revision;
   const next = status?.next;
   const render = next ?? activeRender(status);
-  // If no version is pending, compare the source with `status.source.revision` instead of the revision of the applied
-  // manifests. A commit that changes no manifest advances only the former, and must not look like an undeployed change.
+  // `previewed` is the revision to compare the source with. If no version is pending, prefer `status.source.revision`
+  // to the Render's revision. A commit that changes no manifest advances only the former, so the Render's revision
+  // would make that commit look undeployed.
   const previewed = !next && render?.renderRef === status?.renderRef && status?.source?.revision || render?.revision;
   const source = locateVersions(release);
   return (

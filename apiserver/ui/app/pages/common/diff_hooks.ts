@@ -46,7 +46,8 @@ export function useIsWide(): [RefObject<HTMLDivElement | null>, boolean] {
 }
 
 /**
- * Returns a ref, and whether to render its element's content: at once if `isEager`, or else once it is nearly visible.
+ * Returns a ref, and whether to render its element's content. The content is rendered when the element comes near the
+ * viewport, or immediately if `isEager` is set.
  */
 export function useIsReached<T extends Element>(isEager: boolean): [RefObject<T | null>, boolean] {
   const ref = useRef<T>(null);

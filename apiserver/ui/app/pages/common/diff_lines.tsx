@@ -17,16 +17,19 @@ interface DiffLinesProps {
   sides?: readonly [string, string] | undefined;
   /** Whether the first rows are rendered before they are in sight. */
   isEager: boolean;
-  /** Reduces a long diff to the lines that have one of these lowercase words. */
+  /**
+   * Lowercase search words. If the diff has more than ROWS_PER_CHUNK rows, it shows only the rows that contain one of
+   * the words. If no row does, it shows all rows.
+   */
   words?: readonly string[];
 }
 
 export function DiffLines({ hunks, isSplit, sides, isEager, words = [] }: DiffLinesProps): JSX.Element {
-  // The diff of a field's value is not part of a file, so it has no line numbers.
+  // A hunk with `field` compares two values of one field instead of two files, so it has no line numbers.
   const hasNumbers = hunks[0]?.field === undefined;
   const columns = (isSplit ? ["number", "", "number", ""] : ["number", "number", ""])
     .filter((name) => hasNumbers || !name);
-  // Reusing the elements lets Preact skip the rows when only the list around them changes.
+  // Memoize the rows, so that Preact does not render them again each time the parent list of objects changes.
   const bodies = useMemo(() => {
     const all = listRows(hunks, isSplit);
     const shown = words.length > 0 && all.length > ROWS_PER_CHUNK ? filterRows(all, words) : all;

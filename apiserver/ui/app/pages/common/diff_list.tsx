@@ -31,7 +31,7 @@ export interface DiffItem {
   /** The number of objects that this item stands for, if several clusters have the same change. */
   count?: number;
   messages?: string[];
-  /** Extra text that the search matches, such as the names of clusters for which `scope` gives only a count. */
+  /** Extra text for the search to match. For example, it has the cluster names if `scope` shows only their count. */
   keywords?: string;
   /** Extra content to show above the object's changed lines. */
   details?: ComponentChildren;
@@ -74,8 +74,9 @@ export function DiffList({ items, choices, sides }: DiffListProps): JSX.Element 
   const scope = scopes.size === 1 ? items[0]!.scope : undefined;
   const isLong = items.length > MAX_OPEN || countLines(items.flatMap(({ hunks }) => hunks)) > ROWS_PER_CHUNK;
   const total = formatCount(countObjects(items), "object");
-  // Clear `toggled` when the filter changes. It lists the objects that the user has opened or collapsed against the
-  // default, and the default can flip with a new filter, because it depends on the number of matches.
+  // Clear `toggled` when the filter changes. `toggled` lists the objects that the user has switched from the default,
+  // which is open for up to MAX_OPEN matches and collapsed for more. If a new filter flipped that default, an object
+  // that the user had opened would collapse.
   const filter = (changes: { search?: string; change?: string }): void => choose({ ...changes, toggled: "" });
 
   function showItem(item: typeof shown[number], position: number): JSX.Element {

@@ -8,8 +8,8 @@ export interface Hunk {
   oldStart: number;
   newStart: number;
   /**
-   * Set if the diff compares single fields instead of a whole manifest: the path of the field whose value starts with
-   * this hunk. Further hunks of the same value leave it unset.
+   * The path of the compared field, if the diff compares single fields instead of a whole manifest. If a field's value
+   * has several hunks, only the first one has the path.
    */
   field?: string;
 }
@@ -19,7 +19,7 @@ export interface Line {
   text: string;
   oldNumber?: number;
   newNumber?: number;
-  /** The text that this line replaces, or that replaces it. */
+  /** For an added line, the text that it replaces. For a removed line, the text that replaces it. */
   counterpart?: string | undefined;
 }
 
@@ -28,11 +28,12 @@ export interface Line {
  * - `field`: a heading with the path of a field.
  * - `folded`: a placeholder for this many unchanged lines.
  * - `isUnmatched`: a placeholder for lines that the search hides.
- * - `lines`: one line in the unified layout. Side by side, the old and the new line, of which one can be missing.
+ * - `lines`: the row's text. A unified row has one line. A side-by-side row has the old and the new line, and either
+ *   can be missing.
  */
 export type Row = { field: string } | { folded: number } | { isUnmatched: true } | { lines: (Line | undefined)[] };
 
-/** The longest line that is compared word by word, which takes quadratic time. */
+/** Longer lines are not compared word by word, because that comparison takes quadratic time. */
 const MAX_COMPARED_LENGTH = 1_000;
 const MAX_WORD_EDITS = 60;
 
@@ -70,7 +71,7 @@ export function listRows(hunks: readonly Hunk[], isSplit: boolean): Row[] {
   return rows;
 }
 
-/** Keeps the rows that have one of the lowercase words, and marks the gaps. If none has one, all rows stay. */
+/** Keeps the rows that contain one of the lowercase words, and marks the gaps. Keeps all rows if no row matches. */
 export function filterRows(rows: Row[], words: readonly string[]): Row[] {
   const hasWord = (line: Line | undefined): boolean => words.some((word) => line?.text.toLowerCase().includes(word));
   const kept: Row[] = [];
@@ -88,7 +89,7 @@ export function countLines(hunks: readonly Hunk[], sign?: string): number {
 
 /**
  * Splits a line for highlighting. Parts at even indexes are unchanged, and parts at odd indexes are changed. A line
- * that has no counterpart, or shares no word with it, is returned as a single part.
+ * without a counterpart is one unchanged part. So is a line in which the word-by-word comparison finds no common word.
  */
 export function splitWords({ sign, text, counterpart }: Line): string[] {
   if (counterpart === undefined) return [text];

@@ -75,7 +75,8 @@ export function formatLocalTime(at: string): string {
 }
 
 /**
- * Replaces CLI phrases in a controller's message with those of the UI, and cuts commit hashes to seven characters.
+ * Rewords a controller's message for the UI, and cuts its commit hashes to seven characters. For example, "run convoy
+ * restart" becomes "choose Restart".
  * @param keepsDigests whether to leave the digests of images and charts at full length, instead of cutting them too
  */
 export function shortenHashes(text: string, keepsDigests = false): string {
@@ -85,7 +86,10 @@ export function shortenHashes(text: string, keepsDigests = false): string {
   return keepsDigests ? short : abbreviateRevision(short);
 }
 
-/** Returns the text of `<Message>`, for a tooltip or a label. */
+/**
+ * Returns a controller's message as plain text, with the UI's wording, local times and short hashes. Use it where the
+ * `<Message>` component does not fit, such as in a tooltip or a label.
+ */
 export function formatMessage(text: string, keepsDigests = false): string {
   return shortenHashes(text, keepsDigests).replace(TIMESTAMP, formatLocalTime);
 }

@@ -6,7 +6,7 @@ import { Filter } from "../../components/mod.ts";
 import type { Labels } from "../../matcher.ts";
 import { formatCluster } from "./format.ts";
 
-/** The most labels that the drop-down offers. The search box finds the others. */
+/** The maximum number of labels in the drop-down. Users can filter by the other labels in the search box. */
 const MAX_LABELS = 300;
 
 interface ListFiltersProps<T> {

@@ -1,11 +1,11 @@
-/** Rewords the phrases that the controllers write for users of kubectl and the CLI. @module */
+/** Rewords controller messages for the UI. Their original text mentions CLI commands and spec fields. @module */
 
 const PIN_QUEUED = "choose Pin queued, and then Unpin";
 
 /**
- * Pairs of a phrase in a controller's message and its replacement in the UI, which has the same meaning. Patterns are
- * needed because messages are stored as plain text. A field path stays if the user has to edit that field, and a
- * command stays if the UI has no button for it.
+ * Maps phrases in controller messages to the UI's wording. The phrases are matched by pattern, because messages are
+ * stored as plain text. Do not replace a field path if the user has to edit that field. Do not replace a command if the
+ * UI has no button for it.
  */
 const PHRASES: [RegExp, string][] = [
   [/: spec\.suspend is true| by spec\.suspend; convoy unpause \S+( -n \S+)? ends that| by convoy suspend/g, ""],

@@ -27,8 +27,9 @@ export function ValuesVersion({ release, revision }: { release: Release; revisio
 }
 
 /**
- * Shows a status message like `Message` does. If the text mentions one of this Release's revisions, or the name of one
- * of its Renders (stored snapshots of its rendered manifests), that mention is shown as a `Version`, with its links.
+ * Shows a status message with local times and short hashes. A revision of this Release, or the name of one of its
+ * Renders, becomes a linked `Version`. With `keepsDigests`, only Git commits become links, and the digests of images
+ * and charts stay at full length.
  */
 export function ReleaseMessage(
   { release, text = "", keepsDigests = false }: {

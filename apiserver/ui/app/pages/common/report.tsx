@@ -62,7 +62,7 @@ const MAX_IMAGES = 100;
 
 interface ReportProps {
   report: PlanReport;
-  /** The namespace and the GitRepository that are passed to `Version`, which links to each commit of the report. */
+  /** The namespace and the GitRepository of the report's commits. `Version` needs them to link to each commit. */
   origin: Pick<VersionProps, "namespace" | "repository">;
   /** Whether the report is the page's main content. The diff viewer's filters and layout are then kept in the URL. */
   isPage?: boolean;
@@ -119,8 +119,8 @@ export function Report({ report, origin, isPage = false }: ReportProps): JSX.Ele
 }
 
 /**
- * Returns the summary of a plan's report, which is shortened unless `isFull` is set. The `URGENT` sections and the
- * section on images are always complete, although `summarizePlan` may shorten them to a count of objects.
+ * Returns the summary of a plan's report. Unless `isFull` is set, a section may be shortened to a count of objects. The
+ * `URGENT` sections and the section on images are never shortened.
  */
 function summarize(report: PlanReport, isFull: boolean): PlanSummary & { isShortened: boolean } {
   const complete = summarizePlan(report, { isFull: true });

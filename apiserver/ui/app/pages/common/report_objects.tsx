@@ -10,7 +10,7 @@ import { Paged, SubjectLinks } from "./report_links.tsx";
 
 export interface ReportObjects {
   items: DiffItem[];
-  /** Notes that say which changes the diffs omit because they only update a label that holds a version number. */
+  /** Notes that describe the changes that only update a version label. The diffs in `items` omit these changes. */
   labels: string[];
   truncations: string[];
   valuesHidden: boolean;
@@ -50,7 +50,8 @@ export function readReportObjects(report: PlanReport, withLabels: boolean): Repo
 }
 
 /**
- * Parses a diff that may be truncated. If it ends inside a hunk, which the parser rejects, its last object is dropped.
+ * Parses a diff that may be truncated. The parser rejects an incomplete hunk, so this function drops the last object in
+ * that case.
  */
 function parseCompleteObjects({ text }: SelectedText): Diff | undefined {
   for (const end of [text.length, text.lastIndexOf("\n--- ") + 1]) {

@@ -17,7 +17,7 @@ export interface Card {
   node?: TreeNode;
   /** The objects of a group. */
   members?: TreeNode[];
-  /** Whether the card has an extra line of text, which shows the object's drift and its number of restarts. */
+  /** Whether the card has an extra line for its restarts, its drift or, for an application, its further states. */
   hasNotes?: boolean;
   restarts?: number;
   cause?: string;
@@ -44,8 +44,8 @@ const BASE_HEIGHT = 36;
 const LINE_HEIGHT = 17;
 const NOTES_HEIGHT = 24;
 /**
- * These patterns estimate where the browser wraps a card's name and its cause. Each match is one line of text: up to 29
- * characters of a name, broken after a hyphen, or up to 34 characters of a cause, broken at a space.
+ * These patterns estimate where the browser wraps the text of a card. Each match is one line. A name wraps after a
+ * hyphen, at up to 29 characters. The cause of a problem wraps at a space, at up to 34 characters.
  */
 const NAME_LINE = /.{1,29}(?:$|(?<=-))|.{29}/gs;
 const CAUSE_LINE = /.{1,34}(?:$|\s)|.{34}/gs;
@@ -110,8 +110,8 @@ export function buildGraph(
 }
 
 /**
- * Returns the key that decides which group card an object can be folded into, or undefined if the object is not
- * healthy. The key consists of the kind and the status, so that one status badge is true of all members of a group.
+ * Returns the key of an object's group card, or undefined if the object is not healthy. The key consists of the kind
+ * and the status, so that one status badge fits all members of a group.
  */
 function findGroup({ key, severity, application, entry, hook, live }: TreeNode): string | undefined {
   const state = application
@@ -146,7 +146,7 @@ export function measureCard(card: Card): number {
 /**
  * Positions the cards, with each card's children in the column to its right. A card is level with its first child, and
  * its next sibling starts below all of its descendants. As a result, a card stays in place when the user unfolds it.
- * The cards from the Release to the worst problem also form a straight line, because that problem sorts first.
+ * The child with the worst problem sorts first, so the path from the Release to that problem is a straight line.
  */
 function placeCards(release: Card): Graph {
   const root = hierarchy(release).eachAfter((card) => {

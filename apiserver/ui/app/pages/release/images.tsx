@@ -1,4 +1,4 @@
-/** Lists the images or the chart of a version, one on each line. @module */
+/** Lists the container images or the Helm chart that a Release runs, one on each line. @module */
 import type { JSX } from "preact";
 import type { VersionChange } from "../../../../../shared/api/state/mod.ts";
 import { abbreviateRevision, formatCount } from "../common/format.ts";

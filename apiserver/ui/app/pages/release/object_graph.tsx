@@ -1,6 +1,6 @@
 /**
- * Draws a Release, its objects and the objects that those own, such as ReplicaSets and Pods, as a graph. Only the cards
- * and edges in the viewport are rendered.
+ * Draws a Release and its objects as a graph, including owned objects such as ReplicaSets and Pods. Only the cards and
+ * edges in the viewport are rendered.
  * @module
  */
 import type { JSX } from "preact";
@@ -34,7 +34,7 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
   );
   const [activeId, setActiveId] = useState(selected);
   const find = (id: string | undefined) => cards.find(({ data }) => data.id === id);
-  // Default to the first card after the Release, which has the worst problem.
+  // Default to the first card after the Release's own card. Cards are sorted with the worst problem first.
   const active = find(activeId) ?? cards[1]!;
 
   function scrollTo({ data, x0, y0 }: PlacedCard): void {
@@ -45,8 +45,9 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
     element.scrollLeft = Math.min(Math.max(element.scrollLeft, right), y0);
   }
   /**
-   * Scrolls a card to the center, so that its parent and children stay visible when the details panel narrows the
-   * graph.
+   * Scrolls a card into view. A card with children is centered horizontally, so that its parent and children stay
+   * visible when the details panel narrows the graph. For a card without children, the view stays as far left as it
+   * can.
    */
   function showNeighbors(card: PlacedCard | undefined): void {
     if (!card) return;
@@ -60,8 +61,8 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
     setActiveId(card.data.id);
   }
   const selectedCard = find(selected);
-  // Scroll again when the live objects first arrive, which moves the selected card, and when the details panel narrows
-  // the graph.
+  // Keep the selected card in view. It moves when the live objects first arrive, and the details panel can narrow the
+  // graph, so scroll again in both cases.
   const hasLiveCards = context.live.data !== undefined;
   useLayoutEffect(() => {
     showNeighbors(selectedCard);
@@ -149,9 +150,9 @@ export function ObjectGraph({ tree, expanded, selected, context, onExpand }: Tre
 }
 
 /**
- * Draws the lines from parents to children that are in the viewport. The line to a child does not start at the parent,
- * but continues from the line to the previous sibling. The lines therefore hardly overlap, and the browser need not
- * repaint the others when one scrolls into view.
+ * Draws the visible lines between parents and children. The line to a child does not start at the parent, but continues
+ * the line to the previous sibling. The lines therefore hardly overlap. When one scrolls into view, the browser need
+ * not repaint the others.
  */
 function Edges({ cards, top, bottom }: { cards: PlacedCard[]; top: number; bottom: number }): JSX.Element {
   const edges = cards.flatMap(({ x0, x1, children = [] }) =>

@@ -1,6 +1,6 @@
 /**
- * Shows a Release's objects and the objects that those own, such as ReplicaSets and Pods, as a table. Only the rows in
- * the viewport are rendered.
+ * Shows a Release's objects as a table, including owned objects such as ReplicaSets and Pods. Only the rows in the
+ * viewport are rendered.
  * @module
  */
 import type { ComponentChildren, JSX } from "preact";

@@ -128,8 +128,8 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
 }
 
 /**
- * Shows the version of the Release's latest rollout. If the Release only observes an application that another tool
- * deploys, it shows the version in Git with which Convoy compares the cluster.
+ * Shows the version of the Release's latest rollout. A Release rolls nothing out if it only observes an application
+ * that another tool deploys. For such a Release, this shows the version in Git.
  */
 function CurrentVersion({ release }: { release: Release }): JSX.Element | null {
   const { status } = release;

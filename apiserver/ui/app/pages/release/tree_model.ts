@@ -20,8 +20,8 @@ export interface TreeNode {
   hook?: HookRecord;
   live?: LiveNode;
   /**
-   * Set if this node is a Release that was converted from an Argo CD or Flux application. It holds that Release's own
-   * state, because the parent Release that converts the repository reports only that it has applied the Release.
+   * The state of the child Release, if this node is a Release that was converted from an Argo CD or Flux application.
+   * The parent Release does not report that state. It reports only that it has applied the child's manifest.
    */
   application?: FleetRelease;
   parent?: TreeNode;
@@ -120,7 +120,10 @@ export function isRelease({ group, kind }: LiveKey): boolean {
   return group === GROUP && kind === "Release";
 }
 
-/** Returns the severity of an application's state, on the same scale as `rankProblem`. */
+/**
+ * Returns how bad the state of a child Release is. A higher number is worse: a failing Release gets 4, like a Degraded
+ * object.
+ */
 const rankApplication = (application: FleetRelease): number =>
   application.state === "Failing" ? 4 : isNotable(application) ? 2 : 0;
 

@@ -36,11 +36,10 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
     const rollback = planRollback(set, step, now);
     if (typeof rollback === "string") return [];
     const named = rollBack(set, step, rollback, now);
-    // Normally, omit the target revision from the request. Only then does the server run a safety check: it refuses the
-    // rollback if the newest change never reached the step's clusters and those are healthy.
-    // The exception is a newest change that got stuck in an earlier step, for example because it failed in staging.
-    // Send the revision in that case, to bypass the check. The check would refuse to roll back this step, although the
-    // user has seen the target revision in the dialog and confirmed it.
+    // If the request names no target revision, the API server checks that the rollback is needed. It refuses to roll
+    // back healthy clusters that the newest change never reached. Omit the revision to get this check.
+    // The exception is a change that is stuck in an earlier step, for example after failing in staging. The user has
+    // already confirmed the target in the dialog, so send the revision to skip the check.
     const stopped = step === undefined ? undefined : findStoppedChange(set, step);
     const action = stopped && stopped.step !== step
       ? named

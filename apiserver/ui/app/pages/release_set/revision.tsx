@@ -16,8 +16,8 @@ import { Images } from "./images.tsx";
 import { needsRevisionId } from "./wording.ts";
 
 /**
- * Returns the GitRepository among the sources of the ReleaseSet revision `id`. Returns undefined if the revision has no
- * GitRepository, or several different ones.
+ * Returns the name and namespace of the GitRepository that the ReleaseSet's revision `id` comes from. Returns undefined
+ * if the revision uses no GitRepository, or more than one.
  */
 export function findRepository(set: ReleaseSet, id: string): VersionProps["repository"] {
   const [first, ...rest] = listShownSources(getRevision(set, id)).filter(({ kind }) => kind === "GitRepository")
@@ -30,15 +30,16 @@ export function findRepository(set: ReleaseSet, id: string): VersionProps["repos
 interface RevisionProps {
   set: ReleaseSet;
   id: string;
-  /** The number of a step. The component lists the images and the chart that the revision has in that step. */
+  /** Selects a step by its number. The component lists the revision's images and chart for that step. */
   step?: number;
   /**
    * A step's status. If set, the component lists the images and the chart that this step runs now, and ignores `step`.
    */
   current?: StepStatus;
   /**
-   * The step or history entry for which the revision is shown. It defaults to the step of `current`. A revert can
-   * repeat an earlier revision, and this decides whether the original commit or the revert is shown.
+   * Selects the commit to show, because one revision can have two. For example, commit C reverts B and so restores the
+   * revision of commit A. A step that has already deployed the revision from A shows A. If neither `place` nor
+   * `current` is set, the newest commit is shown.
    */
   place?: RevisionPlace;
 }
@@ -49,7 +50,7 @@ export function Revision(
   const { namespace = "" } = set.metadata;
   const { subject, author } = summarizeRevision(set, id, place);
   const named = listNamingSources(set, id, place).filter(({ revision }) => revision);
-  // Several sources can be at the same commit, which is shown only once.
+  // Several sources can be at one commit. Show each commit only once.
   const sources = [...new Map(named.map((source) => [formatVersion(source.revision!), source]))];
   const details = [author && `by ${author}`, needsRevisionId(set, id) && `revision ${id}`].filter(Boolean).join(" · ");
   return (

@@ -119,7 +119,10 @@ function awaitsApproval(set: ReleaseSet): boolean {
   return listAwaitingSteps(set).length > 0 || countBlockedDeletions(set) > 0;
 }
 
-/** Shows a set's state and each pending approval, even if something more urgent determines the state. */
+/**
+ * Shows the state of a ReleaseSet and its pending approvals. It lists the approvals even if the set has a more urgent
+ * state, such as Failing.
+ */
 function Status(application: FleetApplication): JSX.Element {
   const set = application.set!;
   const steps = listAwaitingSteps(set);

@@ -44,7 +44,10 @@ interface StepCardProps extends StepProps {
   releases: ReleasesByCluster;
 }
 
-/** Shows the card of one step. Its children are rows of the pipeline's grid, so that they line up across the steps. */
+/**
+ * Shows the card of one step. Each section of the card takes one row of a CSS grid that all cards share, so the
+ * sections of neighboring cards line up.
+ */
 export function StepCard({ set, step, actions, clusters, releases }: StepCardProps): JSX.Element {
   const tone = getStepTone(step);
   const { state, revision } = step;
@@ -87,8 +90,8 @@ function StepWait({ set, step, releases }: StepProps & { releases: ReleasesByClu
   const tone = getStepTone(step);
   const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
   const { state, nextRevision, failedRevision, ownClusters = step.clusters } = step;
-  // Count only the clusters that get their revision from this step. `step.clusters` and `step.updated` also include the
-  // clusters that an earlier step has already selected, so subtract those.
+  // Count only the clusters that get their revision from this step. If several steps select a cluster, it belongs to
+  // the first one. `step.clusters` and `step.updated` count it in the later steps too, so subtract such clusters.
   const total = Math.min(ownClusters || step.clusters, step.clusters);
   const updated = Math.max(0, total - Math.max(0, step.clusters - step.updated));
   const ready = Math.min(updated, countReady(set, step, releases));

@@ -34,7 +34,10 @@ interface Member {
   cause?: Finding | undefined;
 }
 
-/** The most clusters that a step lists. With more, it shows counts and names only the first few that are not ready. */
+/**
+ * The maximum number of clusters that a step lists in full. A larger step shows counts, and lists only the first few
+ * clusters that are not ready.
+ */
 const MAX_LISTED = 5;
 const MAX_PROBLEMS = 3;
 const collator = new Intl.Collator("en", { numeric: true });
@@ -65,9 +68,9 @@ function listMembers(set: ReleaseSet, step: StepStatus, releases: ReleasesByClus
 }
 
 /**
- * Whether the Release has not been updated to the step's revision yet. `outdated.releases` names only the first few
- * such Releases. If that list is incomplete, a Release also counts if its annotation `SET_NEXT` says that it waits for
- * the step's revision.
+ * Whether the Release still waits for the step's revision. The step's status names only the first few waiting Releases.
+ * If that list is incomplete, also check the Release's `SET_NEXT` annotation, which names the revision that the Release
+ * waits for.
  */
 function lacksVersion({ outdated, revision }: StepStatus, { metadata: { name, annotations } }: FleetRelease): boolean {
   if (!outdated) return false;

@@ -28,8 +28,8 @@ export function describeVersion(set: ReleaseSet, id: string, place?: RevisionPla
 }
 
 /**
- * Rewords a ReleaseSet's status message for the UI. CLI commands and field paths become the UI's words for them,
- * timestamps become local times, and a revision ID becomes the revision's commit if that identifies the revision.
+ * Rewords a ReleaseSet's status message for the UI. It replaces CLI commands and field paths with the UI's words, and
+ * timestamps with local times. It replaces a revision ID with the commit, unless several revisions share that commit.
  */
 export function rewordMessage(set: ReleaseSet, message: string, step?: StepStatus): string {
   const rename = (id: string): string | undefined =>

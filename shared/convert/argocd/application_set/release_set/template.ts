@@ -44,7 +44,10 @@ export class TemplateRenderer {
     });
   }
 
-  /** Converts a name as Argo CD's template function `normalize` does. For a generated value, it does so in CEL. */
+  /**
+   * Converts a name as Argo CD's template function `normalize` does. If the name contains a value from a generator,
+   * returns a placeholder for a CEL expression that converts the name later.
+   */
   normalize(text: string): string {
     if (!hasGeneratedValue(text)) return normalizeName(text);
     const cel = this.placeholders.toCel(text);
