@@ -44,7 +44,7 @@ testFollowing("nothing says that Convoy has deployed a followed repository", ARG
     /^release "c1" converted; it is unknown whether Argo CD deploys/,
   );
   assert.match(await shop.run(`status --revision ${cart}`), /^Commit .*\n\ncart on c1: Observed\n.*\n.*\n$/);
-  assert.match(await shop.run("history c1"), /note: these are conversions/);
+  assert.match(await shop.run("history c1"), /note: these rollouts only convert the repository/);
 
   const [broken, other] = await shop.push({ "charts/app/templates/bad.yaml": "{{ fail" }, { "README.md": "new" });
   await shop.expectStatus(broken, "failure: 2 of 2 Releases failed: cart on c1, pay on c1");

@@ -291,7 +291,7 @@ spec:
   await simulation.runUntilIdle(MINUTE);
   const message = await readCondition(simulation, "LifecycleSucceeded");
   assert.match(message, /^True Succeeded: Restart: 1 workload restarted; skipped: /);
-  for (const part of [/db \(update strategy OnDelete/, /halt \(paused\)/, /none \(it has no pods\)/]) {
+  for (const part of [/db \(its update strategy is OnDelete/, /halt \(paused\)/, /none \(it has no pods\)/]) {
     assert.match(message, part);
   }
   await requestAction(simulation, "Suspend");
