@@ -55,7 +55,9 @@ async function assertOneEntry(
   assert.doesNotMatch(list, others);
   const report = await fleet.output(`status ${name}`);
   assert.match(report, new RegExp(`^Cause: +${cause}.*\\n +It .* since ${own}\\n`, "m"));
-  const lines = report.split("\n").filter((line) => !/^Revision:| True |Waiting for Release/.test(line));
+  const lines = report.split("\n").filter((line) =>
+    !/^(Revision|Unchanged up to):| True |Waiting for Release/.test(line)
+  );
   assert.doesNotMatch(lines.join("\n"), others);
   return list + report;
 }

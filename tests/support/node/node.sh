@@ -11,6 +11,15 @@ retry() {
   return 1
 }
 
+# Restarts a program that fails, as systemd does on a real node, and prints the cause.
+supervise() { # command
+  until "$@" &>"$1.log"; do
+    echo "The node's $1 has exited with code $?, and is restarted. Its log ends with:" >&2
+    tail -n 60 "$1.log" >&2
+    sleep 1
+  done
+}
+
 isolate() {
   hostname node
   mount --make-rshared /
@@ -51,7 +60,7 @@ restrict_oom_score_adj = true
 disable_apparmor = true
 cni = { bin_dir = "/usr/lib/cni", conf_dir = "$PWD/cni" }
 EOF
-  containerd --config containerd.toml &>containerd.log &
+  supervise containerd --config containerd.toml &
 }
 
 start_control_plane() {
@@ -92,7 +101,7 @@ featureGates: {KubeletInUserNamespace: true}
 authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
 authorization: {mode: AlwaysAllow}
 EOF
-  kubelet --config=kubelet.yaml --kubeconfig="$KUBECONFIG" --node-ip="$address" &>kubelet.log &
+  supervise kubelet --config=kubelet.yaml --kubeconfig="$KUBECONFIG" --node-ip="$address" &
   kube-proxy --kubeconfig="$KUBECONFIG" --proxy-mode=iptables --conntrack-max-per-core=0 --oom-score-adj=0 \
     --cluster-cidr=10.244.0.0/24 &>proxy.log &
 }
