@@ -4,7 +4,7 @@ import { Semaphore, sleep } from "../../../shared/base/runtime/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
 
-/** How long rollouts count as busy after the last sign of one. */
+/** How long, in ms, plans keep yielding to rollouts after they last saw rollout activity. */
 const BUSY_MS = 500;
 /** How long plans stop when rollouts become busy. They then continue slowly, because a large fleet is always busy. */
 const MAX_STOP_MS = 3_000;

@@ -158,7 +158,10 @@ async function readManagers({ release, peers }: Context, status: ReleaseStatus):
   return (await mapLimit([...keys], (key) => peers.readRelease(key))).flatMap((one) => one ?? []);
 }
 
-/** Returns the commits that reach the Release through its set and its managers. Those of its own branch add nothing. */
+/**
+ * Returns the commits that the Release receives from its ReleaseSet and from the Releases that manage it. Skips a
+ * manager that reads the same revisions as the Release, because the Release has those commits from its own source.
+ */
 function listReceived({ release, peers }: Context, managers: readonly Release[]): string[] {
   const set = peers.sets?.findSet(release);
   const revision = set && getRevision(set, parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT])?.revision);

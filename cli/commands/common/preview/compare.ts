@@ -128,7 +128,7 @@ interface HubDiff {
 
 type HubResponse = ReleaseDiff & { values?: true; valuesHidden?: true; text?: string; review?: ReleaseReview };
 
-/** @param path the Release's path */
+/** @param path the URL path of the Release on Convoy's API server */
 export async function compareThroughHub(
   client: KubeClient,
   path: string,

@@ -34,7 +34,7 @@ const MAX_BYTES = 128 * 2 ** 20;
 /** The limits of one run of the engine. */
 const BATCH = { calls: 500, bytes: 4 * 2 ** 20 };
 
-/** By the digest of a call. Only the parameters that a commit changes reach the engine. */
+/** Caches rendered templates by a digest of their inputs, so that unchanged inputs are not rendered again. */
 const results = new LRUCache<string, string[]>({
   maxSize: 64 * 2 ** 20,
   sizeCalculation: (texts) => texts.reduce((sum, text) => sum + text.length + 20, 200),
