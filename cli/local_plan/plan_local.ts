@@ -29,14 +29,14 @@ import { expandSets } from "./expand_sets.ts";
 import { createHub, createRepository, listSources } from "./hub.ts";
 import { LocalPredictor } from "./local_predictor.ts";
 import { omitUnaffected } from "./omit_unaffected.ts";
-import { listMissingClusters } from "./missing_clusters.ts";
 import { writeManifests } from "./output_folder.ts";
 import { withoutRepeatedCharts } from "./repeated_charts.ts";
 import { describeParents, listParents } from "./parents.ts";
 import { findRoots, type LocalRoot } from "./roots.ts";
 import { openSnapshots, type Snapshots } from "./snapshots.ts";
 import { createLocalSources } from "./sources.ts";
-import { listUnreadFiles } from "./unread_files.ts";
+import { hasUnknownApplications, isCluster, listMissingClusters, listUnreadChanges } from "./unknown_applications.ts";
+import { DOCUMENTATION, listUnreadFiles } from "./unread_files.ts";
 
 export interface LocalPlanOptions {
   folder: string;
@@ -102,12 +102,15 @@ export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Pro
   const report = describeParents(computed, found.appliers);
   if (options.outputDir) await writeManifests(options.outputDir, [...renders.values()], found.appliers);
   for (const message of found.failures) report.notChecked.push({ cause: "Failure", message });
-  report.notChecked.push(...listMissingClusters(roots, snapshots.changed, objects));
-  // Name the changed files that no application reads. Skip this if an application has failed: Convoy does not know
-  // which files it reads, and could wrongly name them.
-  if (readPlanResult(report) === "Changed" || readPlanResult(report) === "Unchanged") {
-    report.notChecked.push(...await orAbort(listUnreadFiles(clone, expanded, found.appliers), signal));
+  // If an application has failed, Convoy does not know which files it reads, and could wrongly call them unread.
+  const unread = readPlanResult(report) === "Changed" || readPlanResult(report) === "Unchanged"
+    ? await orAbort(listUnreadFiles(clone, expanded, found.appliers, hasUnknownApplications(roots)), signal)
+    : [];
+  const change = { roots, appliers: found.appliers, unread, exclude: exclude ?? [] };
+  if (!objects.some(isCluster) && !snapshots.changed.every((path) => DOCUMENTATION.test(path))) {
+    report.notChecked.push(...await orAbort(listMissingClusters(change), signal));
   }
+  report.notChecked.push(...await orAbort(listUnreadChanges(change), signal));
   if (report.releases.length > 0) report.notChecked.unshift(NO_DRY_RUN);
   if (found.notes.length > 0) report.notes = found.notes;
   return {

@@ -1,11 +1,8 @@
-/** Finds the changed manifests, kustomizations and chart files that no application reads. It renders nothing. @module */
+/** Finds the changed files that no application reads. It renders nothing. @module */
 import { posix } from "node:path";
 import { getValuesUse, type Release } from "../../shared/api/mod.ts";
-import type { NotChecked } from "../../shared/api/plan/mod.ts";
 import { unlessRejected } from "../../shared/base/errors/mod.ts";
-import { formatNames } from "../../shared/base/format/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";
-import { readOrigin } from "../../shared/convert/follow/assemble.ts";
 import { ArtifactError } from "../../shared/render/artifact/mod.ts";
 import {
   KUSTOMIZATION_NAMES,
@@ -14,12 +11,10 @@ import {
   recordValuesReads,
   type SourceFiles,
 } from "../../shared/render/pipeline/mod.ts";
-import { toLocalAdvice } from "./advice.ts";
 import { type ConvertedRoot, NAMESPACE, REPOSITORY } from "./conversions.ts";
 import { type Applier, SIDES } from "./entry_points/entry_point.ts";
 import { contains, createActivityTest, getFolder, matchKinds } from "./entry_points/repository.ts";
 import { admit } from "./hub.ts";
-import { renameIn } from "./parents.ts";
 import type { Snapshots } from "./snapshots.ts";
 
 const MANIFEST = [/^apiVersion: *\S/m, /^kind: *\S/m, /^metadata:/m];
@@ -29,31 +24,39 @@ const MANIFEST = [/^apiVersion: *\S/m, /^kind: *\S/m, /^metadata:/m];
  */
 const TOOL_OBJECT = [/^apiVersion:.*\bfluxcd\./m, matchKinds("Application|ApplicationSet|AppProject")];
 
+/** Matches documentation and CI files. Neither Argo CD nor Flux renders them, except as the content of a ConfigMap. */
+export const DOCUMENTATION = /\.md$|^\.(github|gitlab)|^LICENSE/;
+
+export interface UnreadFile {
+  path: string;
+  /** Whether it is a manifest, a kustomization or part of a chart. */
+  isDeployable: boolean;
+}
+
 /**
- * Returns a note that names the changed files which no application reads. If an application's render lists a folder,
- * every file in that folder counts as read.
- *
- * An Argo CD or Flux object that cannot be converted to a Release might deploy the unread files, so each such object
- * gets a further note. Removed files count as unread only if such an object exists.
+ * Returns the changed files that no application reads. If an application's render lists a folder, every file in that
+ * folder counts as read.
+ * @param includesAll whether to return removed files and files of any other type too, except documentation
  */
 export async function listUnreadFiles(
   snapshots: Snapshots,
   roots: readonly ConvertedRoot[],
   appliers: readonly Applier[],
-): Promise<NotChecked[]> {
+  includesAll: boolean,
+): Promise<UnreadFile[]> {
   const { artifacts, changed } = snapshots;
   const files = await listArtifact(artifacts, snapshots.merged);
   const isActive = createActivityTest([""]);
   const isReached = (path: string): boolean =>
     roots.some((root) => SIDES.some((side) => root[side].reached.has(`/${path}`)));
-  const broken = listBrokenObjects(roots, appliers);
-  const before = broken.length > 0 ? await listArtifact(artifacts, snapshots.base) : files;
-  let unread: string[] = [];
+  const before = includesAll ? await listArtifact(artifacts, snapshots.base) : files;
+  let unread: UnreadFile[] = [];
   for (const path of changed.filter((path) => isActive(path) && !isReached(path))) {
-    if (await isDeployable(files.file(path) ? files : before, path)) unread.push(path);
+    const file = { path, isDeployable: await isDeployable(files.file(path) ? files : before, path) };
+    if (file.isDeployable || (includesAll && !DOCUMENTATION.test(path))) unread.push(file);
   }
   const markRead = (paths: readonly string[]): void => {
-    unread = unread.filter((file) => !paths.some((path) => contains(path, file)));
+    unread = unread.filter((file) => !paths.some((path) => contains(path, file.path)));
   };
   // An applier is a generated Application that simulates a manual apply. If its `path` is a file, it stands for
   // `kubectl apply -f FILE`, so mark only that file as read. The loop below skips the applier's Release, whose render
@@ -76,21 +79,7 @@ export async function listUnreadFiles(
       }
     }
   }
-  const message = `No application that the plan covers reads ${formatNames(unread)}`;
-  return unread.length > 0 ? [message, ...broken].map((message) => ({ cause: "Limitation", message })) : [];
-}
-
-function listBrokenObjects(roots: readonly ConvertedRoot[], appliers: readonly Applier[]): string[] {
-  const releases = roots.flatMap(({ merged }) => merged.objects).filter(({ kind }) => kind === "Release");
-  const messages = releases.map(readOrigin).flatMap((origin) => {
-    if (!origin.error) return [];
-    const applier = appliers.find(({ name }) => name === origin.name);
-    // `text` starts with the object's kind and name, so the message does not repeat them.
-    const text = toLocalAdvice(origin.error, origin.kind);
-    const cause = applier ? `${applier.path}: ${renameIn(text, applier)}` : text;
-    return [`An application that may deploy those files is already broken: ${cause}`];
-  });
-  return [...new Set(messages)];
+  return unread;
 }
 
 async function isDeployable(files: SourceFiles, path: string): Promise<boolean> {

@@ -18,7 +18,8 @@ const ARGO = /argoproj\.io\\?\/v1alpha1/;
 export const DEPLOYER = matchKinds("Application|ApplicationSet");
 const CONFIGURATION = /secret-type"?:\s*["']?cluster|\bname"?:\s*["']?argocd-(cmd-params-)?cm\b|\bAppProject\b/;
 const LOCAL = /^in-cluster$|kubernetes\.default\.svc|\{\{/;
-const ACTION = /\{\{.*?\}\}/g;
+/** Matches a template expression. */
+export const ACTION = /\{\{.*?\}\}/g;
 const GIT_URL = /\.git$|^(git@|ssh:)|^https:\/\/(www\.)?(github|gitlab|bitbucket|codeberg)\.\w+\/[^/]+\/|\/_git\//;
 
 /**
@@ -181,7 +182,7 @@ export function listUses(objects: readonly JsonObject[]): Use[] {
  * Returns the folders that an ApplicationSet may use as paths: the patterns of its Git generators, and the values of
  * its list generators.
  */
-function listGeneratedFolders(value: JsonValue | undefined): string[] {
+export function listGeneratedFolders(value: JsonValue | undefined): string[] {
   if (Array.isArray(value)) return value.flatMap(listGeneratedFolders);
   if (!isObject(value)) return [];
   return [

@@ -311,23 +311,6 @@ Deno.test("a parent that is already broken does not hide a change of its applica
   assert.match((await clone.plan()).out, /No entry point reaches .* root\/cart\.yaml/);
 });
 
-Deno.test("a change that no application reads names a broken chart that may define its application", async () => {
-  await using clone = await LocalClone.open({
-    ...CART,
-    "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
-    "apps/templates/apps.yaml": argoApplication("cart", "{{ .Values.missing.path }}"),
-  });
-  await clone.write({ "README.md": "Text" });
-  assert.match((await clone.plan("--entry", "apps")).out, /^No changes/);
-  for (const change of [NEW_CART, { "cart/deployment.yaml": null }]) {
-    await clone.write(change);
-    const { code, out } = await clone.plan("--entry", "apps", "--check");
-    assert.equal(code, 0, out);
-    assert.match(out, /No application that the plan covers reads cart\/deployment\.yaml/);
-    assert.match(out, /may deploy those files is already broken: apps: cannot build .*nil pointer/);
-  }
-});
-
 Deno.test("--with supplies an entry point that is not in Git", async () => {
   await using clone = await LocalClone.open(CART);
   await clone.write(NEW_CART);
@@ -344,7 +327,7 @@ Deno.test("a cluster generator without Secrets is not covered, until --with supp
   });
   await clone.write(NEW_CART);
   const { out } = await clone.plan();
-  assert.match(out, /ApplicationSet carts .* cluster Secrets.*--with FILE/);
+  assert.match(out, /ApplicationSet carts, .* cluster Secrets.*--with FILE/);
   assert.doesNotMatch(out, /No changes/);
   const labels = { "argocd.argoproj.io/secret-type": "cluster", tier: "shop" };
   const stringData = { name: "eu", server: "https://eu.example", config: '{"bearerToken": "hidden-token"}' };

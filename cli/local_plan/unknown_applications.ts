@@ -1,0 +1,152 @@
+/**
+ * Reports the Applications that a local plan cannot list. Either their ApplicationSet needs Argo CD's cluster Secrets,
+ * or their parent is already broken. The check does not pass if the change may affect these Applications, because
+ * nothing has then rendered it.
+ * @module
+ */
+import { applyExclusion } from "../../controllers/plan/mod.ts";
+import type { Gap } from "../../shared/api/plan/mod.ts";
+import { formatOrigin } from "../../shared/api/state/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
+import { equalJson, type JsonObject, stringifyJson } from "../../shared/base/json/mod.ts";
+import { getField, getItems, getObject } from "../../shared/base/json_fields/mod.ts";
+import { getConfigurationType } from "../../shared/convert/argocd/kinds.ts";
+import { toSourcePath } from "../../shared/convert/flux/locate.ts";
+import type { ArtifactCheckout } from "../../shared/convert/follow/artifact_checkout.ts";
+import { readOrigin } from "../../shared/convert/follow/assemble.ts";
+import type { ConvertedRepository } from "../../shared/convert/follow/convert_repository.ts";
+import { getNamespacedName, getObjectKey, type InputObject } from "../../shared/convert/objects.ts";
+import { toLocalAdvice } from "./advice.ts";
+import type { ConvertedRoot } from "./conversions.ts";
+import { type Applier, SIDES } from "./entry_points/entry_point.ts";
+import { renameIn } from "./parents.ts";
+import { listPossibleInputs } from "./set_inputs.ts";
+import type { UnreadFile } from "./unread_files.ts";
+
+export interface UncheckedChange {
+  roots: readonly ConvertedRoot[];
+  appliers: readonly Applier[];
+  unread: readonly UnreadFile[];
+  /** The values of `--exclude`. */
+  exclude: readonly string[];
+}
+
+/** Whether any Argo CD or Flux object of `roots` may have applications that the plan cannot list. */
+export function hasUnknownApplications(roots: readonly ConvertedRoot[]): boolean {
+  return roots.some(({ merged }) =>
+    merged.following.report.all.values().some(({ from, error }) => error !== undefined || readsClusters(from))
+  );
+}
+
+/**
+ * Reports the ApplicationSets whose cluster generators find no cluster Secret in Git.
+ *
+ * If Git has no cluster Secret at all, and the change may affect such an ApplicationSet, the check does not pass. If Git
+ * has some, an ApplicationSet that selects none of them is probably disabled, so it gets only a note.
+ */
+export async function listMissingClusters(change: UncheckedChange): Promise<Gap[]> {
+  const gaps = new Map<string, Gap>();
+  const noted = new Set<string>();
+  for (const root of change.roots) {
+    for (const side of SIDES) {
+      const inputs = [...root[side].following.report.all.values()].map(({ from }) => from);
+      const hasClusters = inputs.some(isCluster);
+      const parents = new Set(inputs.flatMap(({ parent }) => parent ? getObjectKey(parent.object) : []));
+      for (const { object } of inputs.filter(readsClusters)) {
+        const key = getObjectKey(object);
+        if (hasClusters && parents.has(key)) continue;
+        const { name } = getNamespacedName(object);
+        noted.add(name);
+        if (hasClusters || side === "base") continue;
+        // If the ApplicationSet has an Application for Argo CD's own cluster, the plan has rendered the edit for that.
+        const isEdited = !parents.has(key) && !equalJson(findObject(root.base, key)?.spec, object.spec);
+        if (!isEdited && !await maySetRead(root, object, change.unread)) continue;
+        const message = `The change may affect ApplicationSet ${name}, which generates Applications from ` +
+          "Argo CD's cluster Secrets. Git has none";
+        const remedy = `Pass them with --with FILE, or exclude the ApplicationSet with --exclude ${name}`;
+        gaps.set(
+          name,
+          isExcluded(object, change.exclude)
+            ? applyExclusion({ cause: "Unavailable", message }, { name, isExcluded: true, hasParent: false })
+            : { cause: "Unavailable", message: `${message}. ${remedy}` },
+        );
+      }
+    }
+  }
+  const sets = [...noted].filter((name) => !gaps.has(name)).sort();
+  const subject = sets.length === 1
+    ? `ApplicationSet ${sets[0]} generates`
+    : `The ApplicationSets ${formatNames(sets)} generate`;
+  const message =
+    `${subject} Applications from Argo CD's cluster Secrets, and Git has none that match. Pass them with --with FILE`;
+  return [...gaps.values(), ...sets.length > 0 ? [{ cause: "Limitation" as const, message }] : []];
+}
+
+/**
+ * Names the changed manifests that no application reads, and the broken Argo CD and Flux objects that may deploy them.
+ * The check does not pass if such an object is an ApplicationSet or an app of apps whose children may read the files.
+ */
+export async function listUnreadChanges({ roots, appliers, unread, exclude }: UncheckedChange): Promise<Gap[]> {
+  const manifests = unread.filter(({ isDeployable }) => isDeployable).map(({ path }) => path);
+  const gaps = new Map<string, Gap>();
+  for (const root of unread.length > 0 ? roots : []) {
+    for (const origin of root.merged.objects.filter(({ kind }) => kind === "Release").map(readOrigin)) {
+      const object = findObject(root.merged, formatOrigin(origin));
+      if (!origin.error || !object) continue;
+      const isAffected = object.kind === "ApplicationSet"
+        ? await maySetRead(root, object, unread)
+        : manifests.length > 0 && isBrokenParent(root.merged, object);
+      if (!isAffected && manifests.length === 0) continue;
+      const applier = appliers.find(({ name }) => name === origin.name);
+      // `text` starts with the object's kind and name, so the message does not repeat them.
+      const text = toLocalAdvice(origin.error, origin.kind);
+      const cause = applier ? `${applier.path}: ${renameIn(text, applier)}` : text;
+      const message = `An application that may deploy the changed files is already broken: ${cause}`;
+      const exclusion = {
+        name: applier?.path ?? origin.name,
+        isExcluded: isExcluded(object, exclude),
+        hasParent: false,
+      };
+      if (isAffected) gaps.set(message, applyExclusion({ cause: "Broken", message }, exclusion));
+      else gaps.getOrInsert(message, { cause: "Limitation", message });
+    }
+  }
+  const message = `No application that the plan covers reads ${formatNames(manifests)}`;
+  return [...manifests.length > 0 ? [{ cause: "Limitation" as const, message }] : [], ...gaps.values()];
+}
+
+export function isCluster({ object }: InputObject): boolean {
+  return getConfigurationType(object) === "cluster";
+}
+
+function readsClusters({ object }: InputObject): boolean {
+  return object.kind === "ApplicationSet" &&
+    stringifyJson(getField(object, "spec", "generators") ?? null).includes('"clusters":');
+}
+
+/** Looks at the base too, because the change may have removed a file. */
+async function maySetRead(root: ConvertedRoot, set: JsonObject, files: readonly UnreadFile[]): Promise<boolean> {
+  for (const side of files.length > 0 ? SIDES : []) {
+    const inputs = await listPossibleInputs(root[side].following.checkout as ArtifactCheckout, set);
+    if (files.some(({ path }) => inputs.has(path))) return true;
+  }
+  return false;
+}
+
+/**
+ * Whether the build of an Application's folder has failed. The conversion builds only folders that mention Argo CD's
+ * objects, and adds the folder itself to `reached` if the build fails.
+ */
+function isBrokenParent({ reached }: ConvertedRepository, { spec }: JsonObject): boolean {
+  return [getObject(spec, "source"), ...getItems(spec, "sources")]
+    .some(({ path }) => typeof path === "string" && reached.has(`/${toSourcePath(path)}`));
+}
+
+function findObject({ following }: ConvertedRepository, key: string): JsonObject | undefined {
+  return following.report.all.get(key)?.from.object;
+}
+
+function isExcluded(object: JsonObject, exclude: readonly string[]): boolean {
+  const { namespace, name } = getNamespacedName(object);
+  return exclude.includes(name) || exclude.includes(`${namespace}/${name}`);
+}
