@@ -5,17 +5,23 @@ import { asStrings, getField, getItems, getObject, getString } from "../../share
 import { normalizeGitUrl } from "../../shared/convert/checkout.ts";
 import { toSourcePath } from "../../shared/convert/flux/locate.ts";
 import type { ArtifactCheckout } from "../../shared/convert/follow/artifact_checkout.ts";
+import { KUSTOMIZATION_NAMES } from "../../shared/render/pipeline/mod.ts";
 import { ACTION, listGeneratedFolders } from "./entry_points/argocd_graph.ts";
 import { getFolder } from "./entry_points/repository.ts";
+import type { UnreadFile } from "./unread_files.ts";
 
 /** Matches a `repoURL` that is taken from a cluster's labels or annotations. Such a URL may name this repository. */
 const FROM_CLUSTER = /\{\{.*\bmetadata\./;
 
 /**
- * Returns the paths of the files that the sources in an ApplicationSet's template can select, including the files that
- * their kustomizations reference. A template expression such as `{{name}}` counts as a wildcard.
+ * Whether a source in an ApplicationSet's template can read one of `files`, directly or through a kustomization. A
+ * template expression such as `{{name}}` counts as a wildcard.
  */
-export async function listPossibleInputs(checkout: ArtifactCheckout, set: JsonObject): Promise<Set<string>> {
+export async function mayReadAny(
+  checkout: ArtifactCheckout,
+  set: JsonObject,
+  files: readonly UnreadFile[],
+): Promise<boolean> {
   const spec = getObject(set, "spec", "template", "spec");
   const sources = [getObject(spec, "source"), ...getItems(spec, "sources")];
   const own = sources.filter((source) => {
@@ -35,13 +41,15 @@ export async function listPossibleInputs(checkout: ArtifactCheckout, set: JsonOb
       return own.includes(source) ? [file.startsWith("/") ? file : posix.join(getString(source, "path"), file)] : [];
     })
   ).map(toPattern);
-  const paths = checkout.listFiles("").map(({ path }) => path);
-  const inputs = new Set(paths.filter((path) => valuesFiles.some((pattern) => pattern.test(path))));
-  for (const folder of new Set(paths.map(getFolder))) {
+  if (files.some(({ path }) => valuesFiles.some((pattern) => pattern.test(path)))) return true;
+  for (const folder of new Set(checkout.listFiles("").map(({ path }) => getFolder(path)))) {
     if (!folders.some((pattern) => pattern.test(folder))) continue;
-    for (const { path } of await checkout.listInputs(folder)) inputs.add(path);
+    // A kustomization or a chart can read any type of file. From any other folder, Argo CD reads only manifests.
+    const readsAnyType = [...KUSTOMIZATION_NAMES, "Chart.yaml"].some((name) => checkout.file(posix.join(folder, name)));
+    const inputs = new Set((await checkout.listInputs(folder)).map(({ path }) => path));
+    if (files.some(({ path, isDeployable }) => inputs.has(path) && (isDeployable || readsAnyType))) return true;
   }
-  return inputs;
+  return false;
 }
 
 function toPattern(path: string): RegExp {

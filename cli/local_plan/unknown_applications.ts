@@ -20,7 +20,7 @@ import { toLocalAdvice } from "./advice.ts";
 import type { ConvertedRoot } from "./conversions.ts";
 import { type Applier, SIDES } from "./entry_points/entry_point.ts";
 import { renameIn } from "./parents.ts";
-import { listPossibleInputs } from "./set_inputs.ts";
+import { mayReadAny } from "./set_inputs.ts";
 import type { UnreadFile } from "./unread_files.ts";
 
 export interface UncheckedChange {
@@ -45,7 +45,7 @@ export function hasUnknownApplications(roots: readonly ConvertedRoot[]): boolean
  * has some, an ApplicationSet that selects none of them is probably disabled, so it gets only a note.
  */
 export async function listMissingClusters(change: UncheckedChange): Promise<Gap[]> {
-  const gaps = new Map<string, Gap>();
+  const affected = new Set<string>();
   const noted = new Set<string>();
   for (const root of change.roots) {
     for (const side of SIDES) {
@@ -57,29 +57,33 @@ export async function listMissingClusters(change: UncheckedChange): Promise<Gap[
         if (hasClusters && parents.has(key)) continue;
         const { name } = getNamespacedName(object);
         noted.add(name);
-        if (hasClusters || side === "base") continue;
+        if (hasClusters || side === "base" || isExcluded(object, change.exclude)) continue;
         // If the ApplicationSet has an Application for Argo CD's own cluster, the plan has rendered the edit for that.
         const isEdited = !parents.has(key) && !equalJson(findObject(root.base, key)?.spec, object.spec);
-        if (!isEdited && !await maySetRead(root, object, change.unread)) continue;
-        const message = `The change may affect ApplicationSet ${name}, which generates Applications from ` +
-          "Argo CD's cluster Secrets. Git has none";
-        const remedy = `Pass them with --with FILE, or exclude the ApplicationSet with --exclude ${name}`;
-        gaps.set(
-          name,
-          isExcluded(object, change.exclude)
-            ? applyExclusion({ cause: "Unavailable", message }, { name, isExcluded: true, hasParent: false })
-            : { cause: "Unavailable", message: `${message}. ${remedy}` },
-        );
+        if (isEdited || await maySetRead(root, object, change.unread)) affected.add(name);
       }
     }
   }
-  const sets = [...noted].filter((name) => !gaps.has(name)).sort();
-  const subject = sets.length === 1
-    ? `ApplicationSet ${sets[0]} generates`
-    : `The ApplicationSets ${formatNames(sets)} generate`;
-  const message =
-    `${subject} Applications from Argo CD's cluster Secrets, and Git has none that match. Pass them with --with FILE`;
-  return [...gaps.values(), ...sets.length > 0 ? [{ cause: "Limitation" as const, message }] : []];
+  const others = noted.difference(affected);
+  const gaps: Gap[] = [];
+  if (affected.size > 0) {
+    const remedy = `Pass the Secrets with --with FILE, or skip an ApplicationSet with --exclude ${
+      [...affected].sort()[0]
+    }`;
+    const message = `${describeSets(affected)}, and Git has none. The change may affect these Applications. ${remedy}`;
+    gaps.push({ cause: "Unavailable", message });
+  }
+  if (others.size > 0) {
+    const message = `${describeSets(others)}, and Git has none that match. Pass them with --with FILE`;
+    gaps.push({ cause: "Limitation", message });
+  }
+  return gaps;
+}
+
+function describeSets(names: ReadonlySet<string>): string {
+  const list = formatNames([...names].sort());
+  const subject = names.size === 1 ? `ApplicationSet ${list} generates` : `The ApplicationSets ${list} generate`;
+  return `${subject} Applications from Argo CD's cluster Secrets`;
 }
 
 /**
@@ -127,8 +131,7 @@ function readsClusters({ object }: InputObject): boolean {
 /** Looks at the base too, because the change may have removed a file. */
 async function maySetRead(root: ConvertedRoot, set: JsonObject, files: readonly UnreadFile[]): Promise<boolean> {
   for (const side of files.length > 0 ? SIDES : []) {
-    const inputs = await listPossibleInputs(root[side].following.checkout as ArtifactCheckout, set);
-    if (files.some(({ path }) => inputs.has(path))) return true;
+    if (await mayReadAny(root[side].following.checkout as ArtifactCheckout, set, files)) return true;
   }
   return false;
 }

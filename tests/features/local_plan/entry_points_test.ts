@@ -327,7 +327,7 @@ Deno.test("a cluster generator without Secrets is not covered, until --with supp
   });
   await clone.write(NEW_CART);
   const { out } = await clone.plan();
-  assert.match(out, /ApplicationSet carts, .* cluster Secrets.*--with FILE/);
+  assert.match(out, /ApplicationSet carts .* cluster Secrets.*--with FILE/);
   assert.doesNotMatch(out, /No changes/);
   const labels = { "argocd.argoproj.io/secret-type": "cluster", tier: "shop" };
   const stringData = { name: "eu", server: "https://eu.example", config: '{"bearerToken": "hidden-token"}' };

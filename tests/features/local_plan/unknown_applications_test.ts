@@ -86,10 +86,18 @@ for (const [name, [files, change]] of Object.entries(MISSING_CLUSTERS)) {
     await clone.write(change);
     const { code, out } = await clone.plan("--check");
     assert.equal(code, 2, out);
-    assert.match(out, /ApplicationSet carts, .*cluster Secrets.*--with FILE.*--exclude carts/);
+    assert.match(out, /ApplicationSet carts .*cluster Secrets.*--with FILE.*--exclude carts/);
     assert.equal((await clone.plan("--check", "--exclude", "argocd/carts")).code, 0);
   });
 }
+
+Deno.test("without cluster Secrets, a path from a cluster's annotation can mean only manifests", async () => {
+  await using clone = await LocalClone.open({ ...CART, ...createSet(SHOPS, folder("{{metadata.annotations.path}}")) });
+  await clone.write({ "renovate.json": "{}", "terraform/main.tf": "", "ansible/site.yaml": "- hosts: all\n" });
+  assert.equal((await clone.report()).verdict, "PassedWithNotes");
+  await clone.write(NEW_CART);
+  assert.equal((await clone.report()).verdict, "Unavailable");
+});
 
 Deno.test("the check passes once the clusters are known, even if the ApplicationSet selects none", async () => {
   await using clone = await LocalClone.open(FOLDER_SET);
