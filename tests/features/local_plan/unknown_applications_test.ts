@@ -17,7 +17,7 @@ const UNUSED = { "scripts/debug.yaml": deployment("debug", "debug:1.0") };
 const HARMLESS = { ...NEW_PAY, "README.md": "Text", "cart/README.md": "Text", "renovate.json": "{}" };
 const SHOPS = { clusters: { selector: { matchLabels: { tier: "shop" } } } };
 
-function createSet(generator, ...sources) {
+function createSet(generator: object, ...sources: object[]) {
   const destination = { server: "{{server}}", namespace: "default" };
   const spec = { project: "default", destination, ...sources.length > 1 ? { sources } : { source: sources[0] } };
   return {
@@ -30,14 +30,14 @@ function createSet(generator, ...sources) {
   };
 }
 
-function createCluster(tier) {
+function createCluster(tier: string) {
   const labels = { "argocd.argoproj.io/secret-type": "cluster", tier };
   const metadata = { name: "eu", namespace: "argocd", labels };
   return toDocuments({ apiVersion: "v1", kind: "Secret", metadata, stringData: { name: "eu", server: "https://eu" } });
 }
 
-const folder = (path, repoURL = REMOTE_URL) => ({ repoURL, path });
-const chart = (targetRevision) => ({
+const folder = (path: string, repoURL = REMOTE_URL) => ({ repoURL, path });
+const chart = (targetRevision: string) => ({
   repoURL: "https://charts.invalid",
   chart: "cart",
   targetRevision,
