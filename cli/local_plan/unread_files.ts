@@ -36,7 +36,8 @@ export interface UnreadFile {
 /**
  * Returns the changed files that no application reads. If an application's render lists a folder, every file in that
  * folder counts as read.
- * @param includesAll whether to return removed files and files of any other type too, except documentation
+ * @param includesAll if false, the result has only existing manifests, kustomizations and chart files. If true, it also
+ * has removed files and every other type of file, except documentation
  */
 export async function listUnreadFiles(
   snapshots: Snapshots,

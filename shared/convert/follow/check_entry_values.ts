@@ -84,7 +84,8 @@ function mayHaveComputed({ following: { root: { settings }, report }, builds }: 
 }
 
 /**
- * Lists the keys that the Secret with the hidden values must have, one for each reference in `root.settings`.
+ * Lists the keys that the root's Secret must have. `convoy bootstrap` moved confidential values from `root.settings` to
+ * that Secret, and left a `convoy_private_…` reference for each. Each reference needs one key.
  * @throws RenderError if `values` lacks one
  */
 function listKeys(root: Root, values: Values): string[] {

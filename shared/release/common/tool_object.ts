@@ -89,9 +89,9 @@ export async function isStoppedOnCluster(ctx: Context, root: Release, key: strin
 }
 
 /**
- * Whether `convoy switch` has stopped this Argo CD or Flux object, and has named this Release as its replacement in an
- * annotation on the object. If so, the Release may read the object's state, even on a Cluster that another namespace
- * shares with it through a Grant.
+ * Whether the annotation that `convoy switch` puts on an Argo CD or Flux object names this Release as its replacement.
+ * If so, the Release may read the object's state. Otherwise, a Release that uses a Cluster through a Grant can read the
+ * object only if its permissions on that Cluster allow it.
  */
 export function isRecordedFor(live: Unstructured | undefined, release: Release): boolean {
   return live !== undefined && listRecordedReleases(live).includes(keyOf(release));
