@@ -89,12 +89,17 @@ const releaseMessage: PrinterColumn = {
   },
 };
 
+/** Leaves a computed cell empty for the bookmark of a watch, which has only metadata. */
+function skipBookmarks(column: PrinterColumn): PrinterColumn {
+  const { cell } = column;
+  return cell ? { ...column, cell: (object, ...time) => object["spec"] ? cell(object, ...time) : null } : column;
+}
+
 /** Shows a result for another Render as Unknown. A CustomResourceDefinition has only the path. */
 function loopStatus(type: "InSync" | "Healthy"): PrinterColumn {
   return {
     ...conditionStatus(type),
-    cell: (object) =>
-      object["spec"] ? listConditions(object as unknown as Release).find((c) => c.type === type)?.status ?? null : null,
+    cell: (object) => listConditions(object as unknown as Release).find((c) => c.type === type)?.status ?? null,
   };
 }
 
@@ -103,8 +108,7 @@ const releaseState: PrinterColumn = {
   ...column("State", ""),
   description:
     "The overall state, such as Ready or Failing, followed by flags such as Stopped or Pinned. It is not stored in the status.",
-  // The bookmark of a watch has only metadata.
-  cell: (object) => object["spec"] ? formatState(readReleaseState(object as unknown as Release)) : null,
+  cell: (object) => formatState(readReleaseState(object as unknown as Release)),
 };
 
 /** Shows a part of `status.versions`, and how an unfinished or failed rollout changes it. */
@@ -128,7 +132,7 @@ function computedColumn(
   return {
     ...column(name, "", "string", 1),
     description,
-    cell: (object) => object["spec"] ? read(object as unknown as Release) ?? null : null,
+    cell: (object) => read(object as unknown as Release) ?? null,
   };
 }
 
@@ -399,7 +403,7 @@ export function kindDefinitions(): KindDefinition[] {
       served: true,
       storage: true,
       schema: buildSchema(entry),
-      columns: entry.columns,
+      columns: entry.columns.map(skipBookmarks),
       statusSubresource: entry.status,
       ...(entry.selectable ? { selectableFields: entry.selectable } : {}),
     }],

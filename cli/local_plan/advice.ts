@@ -8,6 +8,7 @@ const WITH = "add it to the repository, or pass it with --with";
 
 const REWRITES: readonly [advice: RegExp, local: string][] = [
   [/[;.] (correct|Correct) the path in spec\.source, or set spec\.allowEmpty: true if this is intended/, ""],
+  [/, or skip the file with spec\.render\.exclude/, ""],
   [/: (create|add) it, or set optional: true in spec\.render\.[\w.]+/, ""],
   [/ on Cluster [\w.-]+(?= not found| has no key)/, ""],
   [/add it to the repository, or run convoy bootstrap again if the cluster has it/, WITH],

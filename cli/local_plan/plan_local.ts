@@ -102,15 +102,17 @@ export async function planLocal(options: LocalPlanOptions, io: LocalPlanIo): Pro
   const report = describeParents(computed, found.appliers);
   if (options.outputDir) await writeManifests(options.outputDir, [...renders.values()], found.appliers);
   for (const message of found.failures) report.notChecked.push({ cause: "Failure", message });
+  const changed = snapshots.changed.filter((path) => !DOCUMENTATION.test(path));
   // If an application has failed, Convoy does not know which files it reads, and could wrongly call them unread.
-  const unread = readPlanResult(report) === "Changed" || readPlanResult(report) === "Unchanged"
+  const isComplete = readPlanResult(report) === "Changed" || readPlanResult(report) === "Unchanged";
+  const unread = isComplete
     ? await orAbort(listUnreadFiles(clone, expanded, found.appliers, hasUnknownApplications(roots)), signal)
     : [];
-  const change = { roots, appliers: found.appliers, unread, exclude: exclude ?? [] };
-  if (!objects.some(isCluster) && !snapshots.changed.every((path) => DOCUMENTATION.test(path))) {
-    report.notChecked.push(...await orAbort(listMissingClusters(change), signal));
+  const change = { roots, appliers: found.appliers, changed, unread, exclude: exclude ?? [] };
+  if (changed.length > 0) {
+    report.notChecked.push(...await orAbort(listMissingClusters(change, objects.some(isCluster)), signal));
   }
-  report.notChecked.push(...await orAbort(listUnreadChanges(change), signal));
+  if (isComplete) report.notChecked.push(...await orAbort(listUnreadChanges(change), signal));
   if (report.releases.length > 0) report.notChecked.unshift(NO_DRY_RUN);
   if (found.notes.length > 0) report.notes = found.notes;
   return {

@@ -20,7 +20,7 @@ const FROM_CLUSTER = /\{\{.*\bmetadata\./;
 export async function mayReadAny(
   checkout: ArtifactCheckout,
   set: JsonObject,
-  files: readonly UnreadFile[],
+  files: readonly Omit<UnreadFile, "isExample">[],
 ): Promise<boolean> {
   const spec = getObject(set, "spec", "template", "spec");
   const sources = [getObject(spec, "source"), ...getItems(spec, "sources")];

@@ -26,6 +26,8 @@ import type { UnreadFile } from "./unread_files.ts";
 export interface UncheckedChange {
   roots: readonly ConvertedRoot[];
   appliers: readonly Applier[];
+  /** The paths of the changed files, except documentation. */
+  changed: readonly string[];
   unread: readonly UnreadFile[];
   /** The values of `--exclude`. */
   exclude: readonly string[];
@@ -39,43 +41,49 @@ export function hasUnknownApplications(roots: readonly ConvertedRoot[]): boolean
 }
 
 /**
- * Reports the ApplicationSets whose cluster generators find no cluster Secret in Git.
+ * Reports the ApplicationSets that may have Applications on clusters whose Secrets Convoy does not know. The check does
+ * not pass if the change may affect only such Applications.
  *
- * If Git has no cluster Secret at all, and the change may affect such an ApplicationSet, the check does not pass. If Git
- * has some, an ApplicationSet that selects none of them is probably disabled, so it gets only a note.
+ * An ApplicationSet that selects none of the known Secrets is probably disabled, so it gets only a note.
+ * @param isFleetGiven whether the user has passed cluster Secrets with `--with`. No cluster is then missing
  */
-export async function listMissingClusters(change: UncheckedChange): Promise<Gap[]> {
+export async function listMissingClusters(change: UncheckedChange, isFleetGiven: boolean): Promise<Gap[]> {
   const affected = new Set<string>();
-  const noted = new Set<string>();
+  const unmatched = new Set<string>();
   for (const root of change.roots) {
     for (const side of SIDES) {
-      const inputs = [...root[side].following.report.all.values()].map(({ from }) => from);
-      const hasClusters = inputs.some(isCluster);
-      const parents = new Set(inputs.flatMap(({ parent }) => parent ? getObjectKey(parent.object) : []));
-      for (const { object } of inputs.filter(readsClusters)) {
+      const outcomes = [...root[side].following.report.all.values()];
+      const hasSecrets = isFleetGiven || outcomes.some(({ from }) => isCluster(from));
+      const parents = new Set(outcomes.flatMap(({ from }) => from.parent ? getObjectKey(from.parent.object) : []));
+      for (const { from: { object }, error } of outcomes.filter(({ from }) => readsClusters(from))) {
         const key = getObjectKey(object);
-        if (hasClusters && parents.has(key)) continue;
         const { name } = getNamespacedName(object);
-        noted.add(name);
-        if (hasClusters || side === "base" || isExcluded(object, change.exclude)) continue;
-        // If the ApplicationSet has an Application for Argo CD's own cluster, the plan has rendered the edit for that.
-        const isEdited = !parents.has(key) && !equalJson(findObject(root.base, key)?.spec, object.spec);
-        if (isEdited || await maySetRead(root, object, change.unread)) affected.add(name);
+        const hasApplications = parents.has(key);
+        // If the ApplicationSet has an Application, the plan has rendered an edit of its template for that one.
+        const mayBeAffected = async (): Promise<boolean> =>
+          side === "merged" &&
+          (!hasApplications && !equalJson(findObject(root.base, key)?.spec, object.spec) ||
+            await maySetRead(root, object, change.unread));
+        if (hasSecrets && !hasApplications) {
+          // A broken ApplicationSet generates no Application even if a cluster matches.
+          if (error === undefined && (!isFleetGiven || await mayBeAffected())) unmatched.add(name);
+        } else if (!isFleetGiven) {
+          if (!hasSecrets) unmatched.add(name);
+          if (!isExcluded(object, change.exclude) && await mayBeAffected()) affected.add(name);
+        }
       }
     }
   }
-  const others = noted.difference(affected);
   const gaps: Gap[] = [];
   if (affected.size > 0) {
-    const remedy = `Pass the Secrets with --with FILE, or skip an ApplicationSet with --exclude ${
-      [...affected].sort()[0]
-    }`;
-    const message = `${describeSets(affected)}, and Git has none. The change may affect these Applications. ${remedy}`;
+    const message = `${describeSets(affected)}. The change may affect a cluster whose Secret is not in Git. ` +
+      "Pass the Secrets of all clusters with --with FILE, or skip each ApplicationSet with --exclude NAME";
     gaps.push({ cause: "Unavailable", message });
   }
+  const others = unmatched.difference(affected);
   if (others.size > 0) {
-    const message = `${describeSets(others)}, and Git has none that match. Pass them with --with FILE`;
-    gaps.push({ cause: "Limitation", message });
+    const lack = isFleetGiven ? "--with has none that match" : "Git has none that match. Pass them with --with FILE";
+    gaps.push({ cause: "Limitation", message: `${describeSets(others)}, and ${lack}` });
   }
   return gaps;
 }
@@ -90,17 +98,22 @@ function describeSets(names: ReadonlySet<string>): string {
  * Names the changed manifests that no application reads, and the broken Argo CD and Flux objects that may deploy them.
  * The check does not pass if such an object is an ApplicationSet or an app of apps whose children may read the files.
  */
-export async function listUnreadChanges({ roots, appliers, unread, exclude }: UncheckedChange): Promise<Gap[]> {
-  const manifests = unread.filter(({ isDeployable }) => isDeployable).map(({ path }) => path);
+export async function listUnreadChanges(change: UncheckedChange): Promise<Gap[]> {
+  const { roots, appliers, unread, exclude } = change;
+  const changed = change.changed.map((path) => ({ path, isDeployable: true }));
+  const manifests = unread.filter(({ isDeployable, isExample }) => isDeployable && !isExample).map(({ path }) => path);
   const gaps = new Map<string, Gap>();
-  for (const root of unread.length > 0 ? roots : []) {
+  for (const root of roots) {
     for (const origin of root.merged.objects.filter(({ kind }) => kind === "Release").map(readOrigin)) {
       const object = findObject(root.merged, formatOrigin(origin));
       if (!origin.error || !object) continue;
-      const isAffected = object.kind === "ApplicationSet"
+      const isSet = object.kind === "ApplicationSet";
+      const isAffected = isSet
         ? await maySetRead(root, object, unread)
         : manifests.length > 0 && isBrokenParent(root.merged, object);
-      if (!isAffected && manifests.length === 0) continue;
+      // A broken ApplicationSet may lack only some of its Applications. If the others read the changed files, the plan
+      // has checked the files for those, and only notes the error.
+      if (!isAffected && manifests.length === 0 && !(isSet && await maySetRead(root, object, changed))) continue;
       const applier = appliers.find(({ name }) => name === origin.name);
       // `text` starts with the object's kind and name, so the message does not repeat them.
       const text = toLocalAdvice(origin.error, origin.kind);
@@ -129,7 +142,11 @@ function readsClusters({ object }: InputObject): boolean {
 }
 
 /** Looks at the base too, because the change may have removed a file. */
-async function maySetRead(root: ConvertedRoot, set: JsonObject, files: readonly UnreadFile[]): Promise<boolean> {
+async function maySetRead(
+  root: ConvertedRoot,
+  set: JsonObject,
+  files: readonly Omit<UnreadFile, "isExample">[],
+): Promise<boolean> {
   for (const side of files.length > 0 ? SIDES : []) {
     if (await mayReadAny(root[side].following.checkout as ArtifactCheckout, set, files)) return true;
   }

@@ -31,13 +31,15 @@ export interface UnreadFile {
   path: string;
   /** Whether it is a manifest, a kustomization or part of a chart. */
   isDeployable: boolean;
+  /** Whether it is an example file, or lies in a folder such as `docs` or `archive`. */
+  isExample: boolean;
 }
 
 /**
  * Returns the changed files that no application reads. If an application's render lists a folder, every file in that
  * folder counts as read.
  * @param includesAll if false, the result has only existing manifests, kustomizations and chart files. If true, it also
- * has removed files and every other type of file, except documentation
+ * has removed files, examples and every other type of file, except documentation
  */
 export async function listUnreadFiles(
   snapshots: Snapshots,
@@ -48,12 +50,18 @@ export async function listUnreadFiles(
   const { artifacts, changed } = snapshots;
   const files = await listArtifact(artifacts, snapshots.merged);
   const isActive = createActivityTest([""]);
+  // `reached` has the folder of each failed build. The plan reports a change in it as that application's failure.
   const isReached = (path: string): boolean =>
-    roots.some((root) => SIDES.some((side) => root[side].reached.has(`/${path}`)));
+    path !== "" &&
+    (roots.some((root) => SIDES.some((side) => root[side].reached.has(`/${path}`))) || isReached(getFolder(path)));
   const before = includesAll ? await listArtifact(artifacts, snapshots.base) : files;
   let unread: UnreadFile[] = [];
-  for (const path of changed.filter((path) => isActive(path) && !isReached(path))) {
-    const file = { path, isDeployable: await isDeployable(files.file(path) ? files : before, path) };
+  for (const path of changed.filter((path) => (includesAll || isActive(path)) && !isReached(path))) {
+    const file = {
+      path,
+      isDeployable: await isDeployable(files.file(path) ? files : before, path),
+      isExample: !isActive(path),
+    };
     if (file.isDeployable || (includesAll && !DOCUMENTATION.test(path))) unread.push(file);
   }
   const markRead = (paths: readonly string[]): void => {

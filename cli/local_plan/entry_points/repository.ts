@@ -20,6 +20,8 @@ const CONCURRENT_READS = 32;
 /** Folders whose objects are not meant to be applied. `test` is left out, because many environments have that name. */
 const INACTIVE =
   /(^|\/)(\.[^/]+|tests|testdata|examples?|samples?|docs?|_?archived?|deprecated|disabled|node_modules)\//i;
+/** Matches a file such as `cluster.example.yaml`, which users copy and fill in. */
+const EXAMPLE_FILE = /\.(example|sample)\.(ya?ml|json)$/i;
 const CRD = /^kind: CustomResourceDefinition$/m;
 const COMMENTED_ENTRY = /^[ \t]*#[# \t]*-[ \t]+["']?([^\s"']+)/gm;
 
@@ -146,11 +148,11 @@ export function contains(folder: string, path: string): boolean {
 }
 
 /**
- * Returns a predicate that rejects a path in a folder such as `examples`, `docs` or `archive`. If that would reject
- * every path in `all`, as in a repository that has only examples, the predicate accepts everything instead.
+ * Returns a predicate that rejects an example file, and a path in a folder such as `examples`, `docs` or `archive`. If
+ * that would reject every path in `all`, as in a repository that has only examples, it accepts everything instead.
  */
 export function createActivityTest(all: readonly string[]): (path: string) => boolean {
-  const isActive = (path: string): boolean => !INACTIVE.test(`${path}/`);
+  const isActive = (path: string): boolean => !INACTIVE.test(`${path}/`) && !EXAMPLE_FILE.test(path);
   return all.some(isActive) ? isActive : () => true;
 }
 

@@ -194,7 +194,9 @@ class Apply {
         if (this.#isUnconfirmed) this.#before = undefined;
         this.#isUnconfirmed = false;
         const latest = await this.#read();
-        if (attempt < MAX_ATTEMPTS && !isSameVersion(live, latest)) {
+        // A terminating object can block the creation, and be gone by the time of the read.
+        const isStale = !isSameVersion(live, latest) || (!live && error.code === 409);
+        if (attempt < MAX_ATTEMPTS && isStale) {
           live = latest;
           continue;
         }

@@ -162,7 +162,10 @@ function getRenderSettings({ spec: { render, convertedFrom } }: Release): Releas
   return isInflating ? { ...render, helm: { includeCRDs: true, keepGenerated: true } } : render;
 }
 
-/** Returns undefined if the path does not exist and `spec.allowEmpty` permits that. */
+/**
+ * Returns undefined if the path does not exist and `spec.allowEmpty` permits that. It never does for a Release that was
+ * converted from Argo CD, because Argo CD rejects a missing path even with `allowEmpty`.
+ */
 async function listFiles(
   artifacts: ArtifactStore,
   { artifact, path }: Source,
@@ -170,13 +173,16 @@ async function listFiles(
 ): Promise<SourceFiles | undefined> {
   const found = await listArtifact(artifacts, artifact);
   if (found.file(path) || found.isFolder(path)) return found;
-  if (spec.allowEmpty) return undefined;
+  const isArgoCd = spec.render.argocd !== undefined;
+  if (spec.allowEmpty && !isArgoCd) return undefined;
   try {
     // This call fails with an error that lists the paths that do exist.
     await artifacts.files(artifact, path);
   } catch (error) {
     if (!(error instanceof ArtifactError)) throw error;
-    throw new ArtifactError(error.problem, `${error.message}; correct ${getEmptyHint(spec)}`);
+    const field = spec.convertedFrom ? `the ${spec.convertedFrom.kind}'s source` : "spec.source";
+    const hint = isArgoCd ? `the path in ${field}` : getEmptyHint(spec);
+    throw new ArtifactError(error.problem, `${error.message}; correct ${hint}`);
   }
   return found;
 }

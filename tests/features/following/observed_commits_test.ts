@@ -4,6 +4,7 @@ import { waitForRollout } from "../../../cli/wait/rollout.ts";
 import { addUnrecordedCommits, readSources } from "../../../cli/wait/sources.ts";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { RESTART_MODE } from "../../harness/restarts.ts";
 import { BROKEN, notes } from "../reporting/commit_cases.ts";
 import { content, converted, testObserved } from "./observed_children.ts";
 
@@ -63,10 +64,13 @@ testObserved(
       assert.rejects(waitForRollout(limited, before, options), /not applied: ObserveOnly/),
       fleet.run(2),
     ]);
-    const { signal } = new AbortController();
-    const carried = await addUnrecordedCommits(limited, before, await readSources(limited, before), { signal });
-    assert.ok(carried.status!.next!.revision.endsWith(commit));
-    assert.equal((await read()).metadata.resourceVersion, before.metadata.resourceVersion);
+    // A controller that restarts writes the commit to the status at once.
+    if (!RESTART_MODE) {
+      const { signal } = new AbortController();
+      const carried = await addUnrecordedCommits(limited, before, await readSources(limited, before), { signal });
+      assert.ok(carried.status!.next!.revision.endsWith(commit));
+      assert.equal((await read()).metadata.resourceVersion, before.metadata.resourceVersion);
+    }
     // The status of `web` shows each new commit at once, because `web` still waits for Argo CD or Flux to deploy a
     // change. `db` has no pending change, so its status may show the commit with a delay.
     const later = await fleet.commit(notes("2"));

@@ -235,3 +235,20 @@ testFollowing(
     await fleet.expect({ cart: "2 -" });
   },
 );
+
+testFollowing("allowEmpty lets an empty folder prune, but not a missing one, as in Argo CD", SHOP, async (root) => {
+  const { fleet } = root;
+  const settings = { syncPolicy: { automated: { prune: true, allowEmpty: true } } };
+  await root.push(argoApp("cart", "cart", FINALIZED, settings));
+  await root.recordSwitched(CART);
+  await fleet.expect({ cart: "1 -" }, 10);
+  const removal = { "cart/app.yaml": undefined };
+  const plan = formatPlanText(await fleet.plan(removal));
+  await fleet.commit(removal);
+  await fleet.run(30);
+  await fleet.expect({ cart: "1 -" }, 10);
+  assert.match(plan, /^Failing[^]*correct the path in the Application's source/);
+  assert.doesNotMatch(plan, /allowEmpty/);
+  await fleet.commit({ "cart/.gitkeep": "" });
+  await fleet.expect({ cart: "- -" });
+});

@@ -73,6 +73,23 @@ const MISSING_CLUSTERS: Record<string, [files: Files, change: Files]> = {
     },
     { "envs/eu/kustomization.yaml": "resources: [../../cart]\nnamePrefix: eu-\n" },
   ],
+  "a repository with an example of such a Secret": [
+    { ...FOLDER_SET, "clusters/secret.example.yaml": createCluster("office") },
+    NEW_CART,
+  ],
+  "a cluster other than those in Git": [
+    {
+      ...OVERLAYS,
+      ...createSet(SHOPS, folder("envs/{{name}}")),
+      "eu.yaml": createCluster("shop"),
+      "envs/us/kustomization.yaml": "resources: [../../cart]\n",
+    },
+    { "envs/us/kustomization.yaml": "resources: [../../typo]\n" },
+  ],
+  "a folder below examples": [
+    { "examples/cart/app.yaml": deployment("cart", "cart:1.0"), ...createSet(SHOPS, folder("examples/cart")) },
+    { "examples/cart/app.yaml": deployment("cart", "cart:1.1") },
+  ],
   "a values file": [CHART_SET, { "values/eu.yaml": "replicas: 2\n" }],
   "its chart version": [CHART_SET, createSet(SHOPS, chart("1.1.0"), VALUES)],
 };
@@ -86,7 +103,7 @@ for (const [name, [files, change]] of Object.entries(MISSING_CLUSTERS)) {
     await clone.write(change);
     const { code, out } = await clone.plan("--check");
     assert.equal(code, 2, out);
-    assert.match(out, /ApplicationSet carts .*cluster Secrets.*--with FILE.*--exclude carts/);
+    assert.match(out, /ApplicationSet carts .*cluster Secrets.*--with FILE.*--exclude NAME/);
     assert.equal((await clone.plan("--check", "--exclude", "argocd/carts")).code, 0);
   });
 }
@@ -108,6 +125,7 @@ Deno.test("the check passes once the clusters are known, even if the Application
       "--with",
       await clone.writeOutside("eu.yaml", createCluster(tier)),
     );
+    assert.equal(/ApplicationSet carts .* --with has none that match/.test(out), tier === "office", out);
     assert.equal(code, 0, out);
   }
   await using inGit = await LocalClone.open({
@@ -152,6 +170,25 @@ for (const [kind, [files, name]] of Object.entries(BROKEN_PARENTS)) {
     }
   });
 }
+
+Deno.test("a change that only some Applications of a broken ApplicationSet get passes with a note", async () => {
+  const elements = ["eu", "us", "us"].map((name) => ({ name, server: "https://kubernetes.default.svc" }));
+  await using clone = await LocalClone.open({ ...CART, ...PAY, ...createSet({ list: { elements } }, folder("cart")) });
+  await clone.write(NEW_PAY);
+  assert.doesNotMatch((await clone.plan("--check")).out, /already broken/);
+  await clone.write(NEW_CART);
+  const { code, out } = await clone.plan("--check");
+  assert.equal(code, 0, out);
+  assert.match(out, /already broken: .*generates the Application cart-us twice/);
+});
+
+Deno.test("a typo in an ApplicationSet's template is not blamed on the cluster Secrets in Git", async () => {
+  await using clone = await LocalClone.open({ ...FOLDER_SET, "eu.yaml": createCluster("shop") });
+  await clone.write({ "carts.yaml": FOLDER_SET["carts.yaml"].replace("{{name}}", "{{nmae}}") });
+  const { code, out } = await clone.plan("--check");
+  assert.equal(code, 1, out);
+  assert.doesNotMatch(out, /cluster Secrets/);
+});
 
 Deno.test("a broken Application without children does not stop the change of an unused manifest", async () => {
   const application = argoApplication("cart", "cart").replace(/^( +)path:/m, "$1plugin: {name: jsonnet}\n$&");

@@ -154,6 +154,13 @@ Deno.test("objects protected by an annotation or by prune: false are orphaned an
   assert.ok((await listNames(target)).includes("a"));
 });
 
+Deno.test("a missing folder prunes nothing of a Release that was imported from Argo CD, even with allowEmpty", async () => {
+  await using t = await start({ allowEmpty: true, render: { argocd: { application: "web" } } }, files("cfg", "web"));
+  await t.fixture.push({ "other/x.yaml": configMap("x") });
+  await t.fixture.untilApplied("web", "SourceFailed", /correct the path in spec\.source$/);
+  assert.deepEqual(await listNames(t.target), ["cfg", "web"]);
+});
+
 Deno.test("an empty or failed render prunes nothing, and an empty render with allowEmpty prunes everything", async () => {
   await using t = await start({}, files("cfg", "web"));
   const { fixture, target } = t;

@@ -87,7 +87,9 @@ export class Gitea {
       const { success, stdout, stderr } = await command(args).output();
       if (!success) throw new Error(`gitea ${args}: ${await new Blob([stdout, stderr]).text()}`);
     }
-    resources.use(command("web --quiet").spawn());
+    const server = resources.use(command("web --quiet").spawn());
+    // After SIGTERM, Gitea sometimes closes its port but never exits.
+    resources.defer(() => server.kill("SIGKILL"));
     const url = `http://127.0.0.1:${port}`;
     await eventually(() => callApi(url, "GET", "version"), { timeout: 60_000, every: 200, on: "Gitea" });
     await callApi(url, "POST", "user/repos", { name: "apps", private: true, default_branch: "main" });

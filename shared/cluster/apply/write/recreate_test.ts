@@ -116,6 +116,19 @@ Deno.test("recreation waits for the old object's finalizers", async () => {
   assert.equal(await image(t), "b");
 });
 
+Deno.test("recreation succeeds if the old object disappears just after it has blocked the creation", async () => {
+  await using t = await TestTarget.start();
+  await t.apply(job("a", ENABLED));
+  await t.edit(job(""), { metadata: { finalizers: ["demo.example/hold"] } });
+  t.before = async () => {
+    if (t.requests.slice(-3).join() !== "DELETE jobs,PATCH jobs,GET jobs") return;
+    t.before = undefined;
+    await t.edit(job(""), { metadata: { finalizers: null } });
+  };
+  assert.equal((await t.apply(job("b", ENABLED))).kind, "created");
+  assert.equal(await image(t), "b");
+});
+
 Deno.test("a shutdown or crash after the deletion does not prevent the creation", async () => {
   await using t = await TestTarget.start();
   await t.apply(job("a", ENABLED));

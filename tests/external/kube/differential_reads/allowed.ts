@@ -19,15 +19,18 @@ const BUILTIN = new Set(["namespaces", "secrets", "configmaps", "events", "lease
 const objects = (value: JsonValue | undefined): JsonObject[] => Array.isArray(value) ? value.filter(isObject) : [];
 const byName = (key: string) => (a: JsonObject, b: JsonObject) => String(a[key]) < String(b[key]) ? -1 : 1;
 
-/** The columns from State to Subject in the table of Releases, which has one more column after them. */
-const COMPUTED = { start: 8, count: 8 };
+/** The number of columns in Convoy's table of Releases. */
+const RELEASE_COLUMNS = 17;
+/** The positions of the computed columns in that table: State, and those from Version to Subject. */
+const COMPUTED = [2, 9, 10, 11, 12, 13, 14, 15];
 
 /** Removes those columns if the object is such a table. In a watch, only the first event names the columns. */
 export function omitComputedColumns(table: JsonObject): JsonObject {
   if (table["kind"] !== "Table") return table;
-  const { start, count } = COMPUTED;
   const omit = (list: JsonValue | undefined): JsonValue =>
-    Array.isArray(list) && list.length === start + count + 1 ? list.toSpliced(start, count) : list ?? null;
+    Array.isArray(list) && list.length === RELEASE_COLUMNS
+      ? list.filter((_, i) => !COMPUTED.includes(i))
+      : list ?? null;
   const rows = objects(table["rows"]).map((row) => ({ ...row, cells: omit(row["cells"]) }));
   return { ...table, columnDefinitions: omit(table["columnDefinitions"]), ...rows.length > 0 && { rows } };
 }

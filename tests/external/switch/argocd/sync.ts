@@ -33,7 +33,7 @@ export async function syncArgoCd(
   });
   const readIdle = async (): ReturnType<typeof read> => {
     const state = await read();
-    for (const application of state.applications.filter(isRetrying)) {
+    for (const application of state.applications.filter(isRetryingInVain)) {
       const { resourceVersion } = application.metadata;
       const status = { operationState: { phase: "Terminating" } };
       await patch(APPLICATIONS, application, { metadata: { resourceVersion }, status });
@@ -84,7 +84,9 @@ function describe(objects: string[], refusal: string | undefined): RecordedAppli
   return { objects: objects.sort(), ...refusal && { refusal } };
 }
 
-function isRetrying({ status }: Application): boolean {
+/** Ignores a sync that lost the race with another Application to create a namespace, because its retry succeeds. */
+function isRetryingInVain({ status }: Application): boolean {
+  if (/namespaces "[^"]+" already exists/.test(status?.operationState?.message ?? "")) return false;
   return status?.operationState?.phase === "Running" && Boolean(getField(status.operationState, "retryCount"));
 }
 
