@@ -55,8 +55,7 @@ export async function expandSets(
       SIDES.map((side, i) => sets[i] ? listMembers(toSet(sets[i]), side, { change, artifacts, edited }) : []),
     );
     const origin = readOrigin(set);
-    const isExcluded = exclude.includes(origin.name) || exclude.includes(`${origin.namespace}/${origin.name}`);
-    const gap = weighFailures(base!, merged!, { name: origin.name, isExcluded, isEdited });
+    const gap = weighFailures(base!, merged!, { name: origin.name, isExcluded: isExcluded(origin, exclude), isEdited });
     if (gap) gaps.push({ ...gap, message: `${formatOrigin(origin)}: ${gap.message}` });
     else {
       members.base.push(...base as OutputObject[]);
@@ -88,6 +87,14 @@ function weighFailures(
   const existing = Array.isArray(base) ? undefined : excuseExistingFailure(merged, { error: base.message });
   if (existing && !isEdited) return existing;
   return applyExclusion(existing ? { ...existing, cause: "Broken" } : merged, exclusion);
+}
+
+/** Whether `--exclude` names this Argo CD or Flux object, as `NAME` or `NAMESPACE/NAME`. */
+export function isExcluded(
+  { namespace, name }: { namespace: string; name: string },
+  exclude: readonly string[],
+): boolean {
+  return exclude.includes(name) || exclude.includes(`${namespace}/${name}`);
 }
 
 function isSet({ kind }: OutputObject): boolean {

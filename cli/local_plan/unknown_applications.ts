@@ -19,6 +19,7 @@ import { getNamespacedName, getObjectKey, type InputObject } from "../../shared/
 import { toLocalAdvice } from "./advice.ts";
 import type { ConvertedRoot } from "./conversions.ts";
 import { type Applier, SIDES } from "./entry_points/entry_point.ts";
+import { isExcluded } from "./expand_sets.ts";
 import { renameIn } from "./parents.ts";
 import { mayReadAny } from "./set_inputs.ts";
 import type { UnreadFile } from "./unread_files.ts";
@@ -69,7 +70,7 @@ export async function listMissingClusters(change: UncheckedChange, isFleetGiven:
           if (error === undefined && (!isFleetGiven || await mayBeAffected())) unmatched.add(name);
         } else if (!isFleetGiven) {
           if (!hasSecrets) unmatched.add(name);
-          if (!isExcluded(object, change.exclude) && await mayBeAffected()) affected.add(name);
+          if (!isExcluded(getNamespacedName(object), change.exclude) && await mayBeAffected()) affected.add(name);
         }
       }
     }
@@ -121,7 +122,7 @@ export async function listUnreadChanges(change: UncheckedChange): Promise<Gap[]>
       const message = `An application that may deploy the changed files is already broken: ${cause}`;
       const exclusion = {
         name: applier?.path ?? origin.name,
-        isExcluded: isExcluded(object, exclude),
+        isExcluded: isExcluded(getNamespacedName(object), exclude),
         hasParent: false,
       };
       if (isAffected) gaps.set(message, applyExclusion({ cause: "Broken", message }, exclusion));
@@ -164,9 +165,4 @@ function isBrokenParent({ reached }: ConvertedRepository, { spec }: JsonObject):
 
 function findObject({ following }: ConvertedRepository, key: string): JsonObject | undefined {
   return following.report.all.get(key)?.from.object;
-}
-
-function isExcluded(object: JsonObject, exclude: readonly string[]): boolean {
-  const { namespace, name } = getNamespacedName(object);
-  return exclude.includes(name) || exclude.includes(`${namespace}/${name}`);
 }

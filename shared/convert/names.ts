@@ -1,7 +1,7 @@
 /** Derives the names of imported objects. @module */
 import { createHash } from "node:crypto";
 
-/** The name of a Release is also used as a label value. */
+/** Kubernetes' limit for a label value. It applies because a Release's name is also used as one. */
 const MAX_LENGTH = 63;
 
 /** Joins the parts to a DNS label. A digest of `identity` is appended if one is given or the name is too long. */

@@ -18,7 +18,7 @@ export const liveCacheVerification = { on: false };
 interface LiveCacheOptions {
   /** Maximum number of cached objects. @default 200 */
   entries?: number;
-  /** Maximum total length of their JSON in UTF-16 code units. Memory use is several times higher. @default 16 Mi */
+  /** Maximum total string length of the cached objects' JSON. They use several times more memory. @default 16 Mi */
   units?: number;
   /** Compares every cache hit with the stored object. Intended for tests. @default `liveCacheVerification.on` */
   verify?: boolean;

@@ -1,7 +1,7 @@
 /** Names the objects of a following root. @module */
 import { sha256 } from "../../hub/mod.ts";
 
-/** The name of a Release is also used as a label value. */
+/** Kubernetes' limit for a label value. It applies because a Release's name is also used as one. */
 const MAX_LENGTH = 63;
 
 /** Joins the parts and the root's name with dots. If a part has to be changed or cut, a digest keeps the name unique. */

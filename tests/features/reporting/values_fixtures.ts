@@ -2,7 +2,7 @@
 import { inGit, type SimulatedFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { app, canary, child, type Files, manifest } from "./commit_cases.ts";
 
-/** The folder and the ConfigMap have this name. */
+/** Returns the files of a chart. `name` is the name of its folder, and of the ConfigMap that it renders. */
 export const chart = (name: string) => ({
   [`${name}/Chart.yaml`]: `{apiVersion: v2, name: ${name}, version: 1.0.0}`,
   [`${name}/values.yaml`]: "version: default",

@@ -49,7 +49,7 @@ export interface RecordedApplication {
 /** The cluster after the tool has finished with a commit. */
 export interface RecordedCommit {
   commit: string;
-  /** The tool's objects that deploy or generate something, by ID. */
+  /** The result of each Argo CD or Flux object that deploys, by a key such as `Application argocd/web`. */
   applications: Record<string, RecordedApplication>;
   /** The applied fields of every object that is not Kubernetes' own, by ID. Those of the tool's kinds are empty. */
   cluster: Record<string, JsonObject>;
