@@ -45,8 +45,9 @@ export function hasUnknownApplications(roots: readonly ConvertedRoot[]): boolean
  * Reports the ApplicationSets that may have Applications on clusters whose Secrets Convoy does not know. The check does
  * not pass if the change may affect only such Applications.
  *
- * An ApplicationSet that selects none of the known Secrets is probably disabled, so it gets only a note.
- * @param isFleetGiven whether the user has passed cluster Secrets with `--with`. No cluster is then missing
+ * Git may have the Secrets of only some clusters, so only `--with` proves that the list is complete. An ApplicationSet
+ * that selects none of the Secrets in `--with` deploys nothing, and gets only a note.
+ * @param isFleetGiven whether the user has passed cluster Secrets with `--with`
  */
 export async function listMissingClusters(change: UncheckedChange, isFleetGiven: boolean): Promise<Gap[]> {
   const affected = new Set<string>();
@@ -65,11 +66,12 @@ export async function listMissingClusters(change: UncheckedChange, isFleetGiven:
           side === "merged" &&
           (!hasApplications && !equalJson(findObject(root.base, key)?.spec, object.spec) ||
             await maySetRead(root, object, change.unread));
-        if (hasSecrets && !hasApplications) {
-          // A broken ApplicationSet generates no Application even if a cluster matches.
-          if (error === undefined && (!isFleetGiven || await mayBeAffected())) unmatched.add(name);
-        } else if (!isFleetGiven) {
-          if (!hasSecrets) unmatched.add(name);
+        // A broken ApplicationSet generates no Application even if a cluster matches, so no Secret would help.
+        if (hasSecrets && !hasApplications && error !== undefined) continue;
+        if (isFleetGiven) {
+          if (!hasApplications && await mayBeAffected()) unmatched.add(name);
+        } else {
+          if (!hasSecrets || !hasApplications) unmatched.add(name);
           if (!isExcluded(getNamespacedName(object), change.exclude) && await mayBeAffected()) affected.add(name);
         }
       }
@@ -78,7 +80,7 @@ export async function listMissingClusters(change: UncheckedChange, isFleetGiven:
   const gaps: Gap[] = [];
   if (affected.size > 0) {
     const message = `${describeSets(affected)}. The change may affect a cluster whose Secret is not in Git. ` +
-      "Pass the Secrets of all clusters with --with FILE, or skip each ApplicationSet with --exclude NAME";
+      "Pass the Secrets of all clusters with --with FILE, including those in Git, or skip each ApplicationSet with --exclude NAME";
     gaps.push({ cause: "Unavailable", message });
   }
   const others = unmatched.difference(affected);

@@ -82,7 +82,7 @@ export interface SummaryOptions {
 const CAVEATS: Partial<Record<PlanOutcome | "Broken" | NonNullable<PlanReport["comparedWith"]>, string>> = {
   "Passed with notes":
     "Some parts were not checked. They do not fail the plan, but can have effects that are not shown.",
-  Incomplete: "Convoy could not check everything now. A later plan of the same change may pass.",
+  Incomplete: "Convoy could not check everything. Plan the change again when the causes below are resolved.",
   Broken: "The change affects an application that already fails to render, so its effect there is unknown.",
   Render:
     "This compares manifests, without a dry run. The cluster can still reject or protect an object, and an object that moves to another Release is not deleted.",

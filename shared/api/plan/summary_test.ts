@@ -76,7 +76,7 @@ Deno.test("an incomplete plan never reads as no changes", () => {
   const cases = [
     [{}, /Failing: [^]*Not checked because of an error/],
     [{ cause: "Failure" }, /Failing: 1 error[^]*Not checked because of an error/],
-    [{ cause: "Unavailable" }, /Incomplete: [^]*A later plan[^]*Not checked:?\n/],
+    [{ cause: "Unavailable" }, /Incomplete: [^]*Plan the change again[^]*Not checked:?\n/],
     [{ cause: "Limitation" }, /Passed with notes: [^]*effects that are not shown[^]*Not checked before the merge/],
   ] as const;
   for (const [gap, expected] of cases) {

@@ -61,7 +61,7 @@ testFollowing("a change of an unconvertible application passes only once it is e
   const text = await check(root, { "web/kustomization.yaml": "a: [" }, "Unavailable");
   assert.match(text, /^Incomplete: 1 broken application to repair or exclude/);
   assert.match(text, /--plugin kustomize-helm=Kustomize.*--exclude web\b.*spec\.hub\.excludeFromCheck/);
-  assert.doesNotMatch(text, /later plan/);
+  assert.doesNotMatch(text, /Plan the change again/);
   await check(root, EDITED_BASE, "Unavailable");
   await check(root, { "root/web.yaml": child("web", { plugin: { name: "other" } }) }, "Unavailable");
 

@@ -51,6 +51,7 @@ const OVERLAYS = {
   "cart/kustomization.yaml": "resources: [deployment.yaml]\n",
   "envs/eu/kustomization.yaml": "resources: [../../cart]\n",
 };
+const OFFICE_IN_GIT = { "root.yaml": argoApplication("root", "root"), "root/eu.yaml": createCluster("office") };
 const DIRECTORIES = { git: { repoURL: REMOTE_URL, revision: "HEAD", directories: [{ path: "c*" }] } };
 
 const MISSING_CLUSTERS: Record<string, [files: Files, change: Files]> = {
@@ -86,6 +87,7 @@ const MISSING_CLUSTERS: Record<string, [files: Files, change: Files]> = {
     },
     { "envs/us/kustomization.yaml": "resources: [../../typo]\n" },
   ],
+  "a repository whose Secrets match no selector": [{ ...FOLDER_SET, ...OFFICE_IN_GIT }, NEW_CART],
   "a folder below examples": [
     { "examples/cart/app.yaml": deployment("cart", "cart:1.0"), ...createSet(SHOPS, folder("examples/cart")) },
     { "examples/cart/app.yaml": deployment("cart", "cart:1.1") },
@@ -128,14 +130,10 @@ Deno.test("the check passes once the clusters are known, even if the Application
     assert.equal(/ApplicationSet carts .* --with has none that match/.test(out), tier === "office", out);
     assert.equal(code, 0, out);
   }
-  await using inGit = await LocalClone.open({
-    ...CART,
-    "root.yaml": argoApplication("root", "root"),
-    "root/carts.yaml": FOLDER_SET["carts.yaml"],
-    "root/eu.yaml": createCluster("office"),
-  });
+  await using inGit = await LocalClone.open({ ...FOLDER_SET, ...OFFICE_IN_GIT });
   await inGit.write(NEW_CART);
-  assert.equal((await inGit.report()).verdict, "PassedWithNotes");
+  const { code, out } = await inGit.plan("--check", "--with", `${inGit.folder}/root/eu.yaml`);
+  assert.equal(code, 0, out);
 });
 
 Deno.test("without cluster Secrets, the check passes if Argo CD's own cluster gets the change", async () => {
