@@ -21,6 +21,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { addIndexes } from "../../../shared/release/common/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { listProvided } from "../predict/cluster/missing_objects.ts";
+import { hasSameSpec } from "../predict/diff.ts";
 import { findRemovingParent } from "../../../shared/hub/parent/mod.ts";
 import { carryRevisions, type CommitLookup } from "../../../shared/hub/unaffected/mod.ts";
 
@@ -100,7 +101,7 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
 async function isUntouched(ctx: PlanContext, view: PlanSides, subject: Subject): Promise<boolean> {
   const { base, merged, lifted = [], consequence, edits } = subject;
   if (!ctx.change.keepsDownloads || !base || !merged || lifted.length > 0 || consequence) return false;
-  return equalJson(base.spec, merged.spec) &&
+  return hasSameSpec(base, merged) &&
     edits.every((edit) => !["ConfigMap", "Secret"].includes(edit.kind) || equalJson(edit.base, edit.merged)) &&
     !await mayEditFiles(ctx, merged) && await ctx.change.keepsDownloads(merged, view.editedSources);
 }
@@ -125,7 +126,9 @@ async function describeRemoval(ctx: PlanContext, view: PlanSides, release: Relea
 /** Decides for a Release whose source cannot be loaded, so that its failure does not concern every change. */
 async function mayEditSource(ctx: PlanContext, subject: Subject): Promise<boolean> {
   const release = getSubjectRelease(subject);
-  if (subject.edits.some(({ kind, base, merged }) => kind === "GitRepository" || !equalJson(base, merged))) return true;
+  const isSame = subject.base && subject.merged && hasSameSpec(subject.base, subject.merged);
+  const edits = subject.edits.filter(({ kind, key }) => !(isSame && kind === "Release" && key === subject.key));
+  if (edits.some(({ kind, base, merged }) => kind === "GitRepository" || !equalJson(base, merged))) return true;
   return ctx.change.dependents.has(sourceKey(release)) || await mayEditFiles(ctx, release);
 }
 

@@ -31,6 +31,18 @@ export function toDiff(content: ComparedRenders): Prediction["diff"] {
   return content.changes.length > 0 ? toReportDiff({ ...content, isStrict: false }, { withSections: true }) : undefined;
 }
 
+/**
+ * Whether a change leaves the Release's spec as it is. For a Release that was converted from Argo CD or Flux, this
+ * ignores `dependsOn`, because adding or removing another application changes that field.
+ */
+export function hasSameSpec({ spec: before }: Release, { spec: after }: Release): boolean {
+  // After Convoy has taken a Flux application over, only the prediction of its Release finds a new dependency cycle.
+  const comparesOrder = !after.convertedFrom || (after.convertedFrom.tool === "Flux" && !after.observeOnly);
+  return comparesOrder
+    ? equalJson(before, after)
+    : equalJson({ ...before, dependsOn: [] }, { ...after, dependsOn: [] });
+}
+
 /** Lists the changed fields of the spec, except those whose only effect is on the objects. */
 export function listChangedSettings(before: Release, after: Release): string[] {
   const select = (

@@ -34,7 +34,7 @@ import {
 import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
 import { checkReader, explainChangedRead, useRenderer } from "./cluster_reads.ts";
 import { isPlaceholder } from "./converted.ts";
-import { maskObjects } from "./diff.ts";
+import { hasSameSpec, maskObjects } from "./diff.ts";
 import { createOfflineTarget, toTargets } from "./offline/offline_target.ts";
 import { Pacer } from "./pacer.ts";
 import { findEdited } from "./placeholders/references.ts";
@@ -253,7 +253,7 @@ async function hasChangedInputs(
   after: ReleaseSide,
 ): Promise<boolean | undefined> {
   await ctx.clock.awaitTimeSlice?.();
-  if (!equalJson(before.release.spec, after.release.spec)) return true;
+  if (!hasSameSpec(before.release, after.release)) return true;
   if (isPlaceholder(after.release)) return false;
   const references = listValueReferences(after.release.spec.render);
   if (references.some((reference) => !equalJson(findEdited(before, reference), findEdited(after, reference)))) {

@@ -173,3 +173,33 @@ Deno.test("a dependency that the change leaves missing passes with a note", asyn
   await clone.write({ "clusters/dev/apps.yaml": null });
   assert.match(await check(clone, 0), /HelmRelease default\/db depends on HelmRelease default\/web, which the plan/);
 });
+
+const inWave = (name: string, wave: number): string =>
+  argoApplication(name, name).replace("metadata:\n", `$&  annotations: {argocd.argoproj.io/sync-wave: "${wave}"}\n`);
+
+Deno.test("a broken application does not stop the addition or removal of one that it waits for", async () => {
+  await using charts = await ChartRepository.start();
+  charts.before = (_, response) => (response.writeHead(503).end(), true);
+  const dependencies = `dependencies: [{name: db, version: 1.0.0, repository: "${charts.url}"}]\n`;
+  await using argo = await LocalClone.open({
+    ...ARGO_INPUT,
+    "root/cart.yaml": inWave("cart", 1),
+    "root/pay.yaml": inWave("pay", 2),
+    "pay/kustomization.yaml": "resources: [missing.yaml]\n",
+    "root/mail.yaml": inWave("mail", 2),
+    "mail/Chart.yaml": `apiVersion: v2\nname: mail\nversion: 1.0.0\n${dependencies}`,
+  });
+  await argo.write({ "root/db.yaml": inWave("db", 1), "db/deployment.yaml": deployment("db", "db:1.0") });
+  await check(argo, 0);
+  await argo.write({ "root/cart.yaml": null });
+  await check(argo, 0);
+  await argo.write({ "pay/kustomization.yaml": "resources: [missing.yaml]\nnamePrefix: a-\n" });
+  await check(argo, 2);
+
+  await using flux = await LocalClone.open({
+    ...ORDERED,
+    "apps/db/release.yaml": fluxHelmRelease("db", {}).replace("charts/web", "charts/missing"),
+  });
+  await flux.write({ "apps/web/cache.yaml": fluxHelmRelease("cache", { tag: "1.0" }) });
+  await check(flux, 0);
+});
