@@ -22,13 +22,18 @@ export async function syncFlux(client: KubeClient): Promise<Record<string, Recor
           one.metadata.deletionTimestamp ||
           !getField(one, "spec", "suspend") && getString(one, "status", "lastHandledReconcileAt") !== token
         );
-        for (const { metadata } of busy.filter(({ metadata }) => metadata.annotations?.[REQUESTED_AT] !== token)) {
+        const isRequested = ({ metadata }: KubeObject): boolean => metadata.annotations?.[REQUESTED_AT] === token;
+        const isReconciling = items.some((one) => findReady(one)?.status === "Unknown") ||
+          busy.some((one) => isRequested(one) && !one.metadata.deletionTimestamp);
+        if (isReconciling) return undefined;
+        // An object is not ready during its reconcile, and Flux then refuses its dependents. So request one at a time.
+        const next = busy.find((one) => !isRequested(one));
+        if (next) {
           const body = { metadata: { annotations: { [REQUESTED_AT]: token } } };
-          await ignoreNotFound(client.patch(resource, metadata, { type: "merge", body }));
+          await ignoreNotFound(client.patch(resource, next.metadata, { type: "merge", body }));
         }
-        // A reconcile that is in progress has no result yet.
-        return busy.length === 0 && items.every((one) => findReady(one)?.status !== "Unknown") ? items : undefined;
-      }, { on: `Flux's ${resource.plural}`, timeout: 300_000, every: 200 });
+        return busy.length === 0 ? items : undefined;
+      }, { on: `Flux's ${resource.plural}`, timeout: 300_000, every: 100 });
       results += JSON.stringify(
         items.map((
           one,
