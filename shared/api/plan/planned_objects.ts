@@ -31,7 +31,7 @@ export interface PlannedObject extends Scoped {
   diff: SelectedText | undefined;
 }
 
-/** The text of a diff, which several objects share. */
+/** One object's diff, as a report shows it. */
 export interface SelectedText {
   text: string;
   /** Describes the changes of version labels, such as `helm.sh/chart`, that are left out of `text`. */
