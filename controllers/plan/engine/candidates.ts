@@ -18,7 +18,7 @@ import type { PlanSides } from "./plan_sides.ts";
 import { findExclusion, mayEditFiles, readsChangedRepository } from "./inputs.ts";
 import { getSubjectRelease, type PlanContext, type Subject } from "./types.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { addIndexes } from "../../../shared/release/common/mod.ts";
+import { addIndexes, isPassive } from "../../../shared/release/common/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { listProvided } from "../predict/cluster/missing_objects.ts";
 import { hasSameSpec } from "../predict/diff.ts";
@@ -168,22 +168,29 @@ function collectObjects({ edits }: Subject, side: PlanSide, location: string): M
   return objects;
 }
 
-/** Lays the affected Releases over the live ones. Each keeps its generation, so that its status still counts. */
+/** Whether Convoy deploys this Release, and the change edits its `dependsOn` but nothing that needs a render. */
+export function isReordered({ isAffected, subject: { base, merged } }: Candidate): boolean {
+  return !isAffected && !isPassive(merged!) && !equalJson(base!.spec.dependsOn, merged!.spec.dependsOn);
+}
+
+/** Lays the changed Releases over the live ones. Each keeps its generation, so that its status still counts. */
 export function planFleet(
   ctx: PlanContext,
   view: PlanSides,
   affected: readonly Candidate[],
+  reordered: readonly Candidate[],
 ): Omit<PlannedFleet, "listAwaited"> {
   const live = view.objects<Release>("live", "Release");
-  const planned = affected.map(({ subject }): Release => {
+  const toPlanned = ({ subject }: Candidate): Release => {
     const release = getSubjectRelease(subject);
     const { metadata } = live.get(subject.key) ?? release;
     return {
       ...release,
       metadata: { ...metadata, ...!subject.merged && { deletionTimestamp: rfc3339(ctx.clock.now()) } },
     };
-  });
-  const releases = toSnapshot(RELEASES, [...live.values(), ...planned]);
+  };
+  const planned = affected.map(toPlanned);
+  const releases = toSnapshot(RELEASES, [...live.values(), ...planned, ...reordered.map(toPlanned)]);
   addIndexes(releases);
   const held = planned.filter((release, i) =>
     affected[i]!.holds.length > 0 || release.status?.freeze || !followsSource(readReleaseState(release))

@@ -23,31 +23,44 @@ export function listUnpinnedEdits({ before, after }: ReleaseChange): string[] {
     .map(({ kind, clusterNamespace, name }) => `${kind} ${clusterNamespace}/${name}`);
 }
 
-/** @param releases as they are after the merge */
-export function listOrderNotes(change: ReleaseChange, releases: ReleaseLookup): Consequence[] {
-  const { before, after } = change;
-  if (!before || !after) return [];
-  const listNames = ({ spec }: Release): Set<string> => new Set(spec.dependsOn?.map(({ name }) => name));
-  const missing = [...listNames(after.release).difference(listNames(before.release))]
-    .filter((name) => !releases.get(dependencyKey(after.release, name)));
-  const subject = after.release.spec.convertedFrom ? "It depends on" : "spec.dependsOn names";
-  return [
-    ...new Set(
-      listUnpinnedEdits(change).map((title) =>
-        `The change of ${title} bypasses the steps and approvals of the ReleaseSet, because its Releases read that object directly from the target cluster (clusterNamespace)`
-      ),
-    ),
-    ...missing.map((name) => `${subject} Release ${name}, which does not exist, so the next rollout waits`),
-  ].map((message) => ({ type: "Note", message }));
+export function listBypassNotes(change: ReleaseChange): Consequence[] {
+  return [...new Set(listUnpinnedEdits(change))].map((title) => ({
+    type: "Note",
+    message:
+      `The change of ${title} bypasses the steps and approvals of the ReleaseSet, because its Releases read that object directly from the target cluster (clusterNamespace)`,
+  }));
 }
 
-/** Reports a change that makes Releases wait for each other forever. @param releases as they are after the merge */
-export function listNewCycles({ before, after }: ReleaseChange, releases: Informer<Release>): Consequence[] {
-  const release = after && releases.get(keyOf(after.release));
+/**
+ * Reports each new dependency that does not exist, and a new cycle. Neither needs a render.
+ * @param releases as they are after the merge
+ */
+export function checkDependencies(
+  before: Release | undefined,
+  after: Release | undefined,
+  releases: Informer<Release>,
+): Consequence[] {
+  if (!after) return [];
+  return [...before ? listMissingDependencies(before, after, releases) : [], ...listNewCycles(before, after, releases)];
+}
+
+function listMissingDependencies(before: Release, after: Release, releases: ReleaseLookup): Consequence[] {
+  const listNames = ({ spec }: Release): Set<string> => new Set(spec.dependsOn?.map(({ name }) => name));
+  const subject = after.spec.convertedFrom ? "It depends on" : "spec.dependsOn names";
+  return [...listNames(after).difference(listNames(before))]
+    .filter((name) => !releases.get(dependencyKey(after, name)))
+    .map((name) => ({
+      type: "Note",
+      message: `${subject} Release ${name}, which does not exist, so the next rollout waits`,
+    }));
+}
+
+function listNewCycles(before: Release | undefined, after: Release, releases: Informer<Release>): Consequence[] {
+  const release = releases.get(keyOf(after));
   const getOrder = (
     one: Release,
   ): unknown => [one.spec.dependsOn ?? [], one.spec.clusterWave, listGeneratorNames(one), isPassive(one)];
-  if (!release || isPassive(release) || (before && equalJson(getOrder(before.release), getOrder(release)))) return [];
+  if (!release || isPassive(release) || (before && equalJson(getOrder(before), getOrder(release)))) return [];
   const cycle = checkCycle(releases, release);
   if (!cycle) return [];
   const rename = (name: string): string => {

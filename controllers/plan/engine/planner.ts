@@ -4,13 +4,13 @@
  * @module
  */
 import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
-import { listNewCycles, listOrderNotes, listUnpinnedEdits } from "./order_notes.ts";
+import { checkDependencies, listBypassNotes, listUnpinnedEdits } from "./order_notes.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
 import type { ClusterEdits, PlannedFleet, PlannedPeer, RenderedChange } from "../predict/types.ts";
 import type { MayDiff } from "./access.ts";
-import { type Candidate, createAwaitedLister, loadCandidate, planFleet } from "./candidates.ts";
+import { type Candidate, createAwaitedLister, isReordered, loadCandidate, planFleet } from "./candidates.ts";
 import { reportCoverage } from "./coverage.ts";
 import { EditFinder, type FoundEdits } from "./edits.ts";
 import { reportFailure } from "./failures.ts";
@@ -41,6 +41,14 @@ interface FollowedParent extends FoundEdits {
   rendered: RenderedChange;
   /** Whether an outage may have hidden some of its edits. */
   isTransient: boolean;
+}
+
+interface SortedCandidates {
+  affected: Candidate[];
+  /** The unaffected Releases that may not have deployed the base yet. */
+  waiting: Candidate[];
+  /** The unaffected Releases whose `dependsOn` changes. */
+  reordered: Candidate[];
 }
 
 export class Planner {
@@ -148,7 +156,7 @@ export class Planner {
       if (await this.mayDiff("releasesets", key)) report.addSetProblem(key, problem);
       else report.addProblem("Unavailable", FORBIDDEN);
     }
-    const { affected, waiting } = await this.#selectAffected(subjects);
+    const { affected, waiting, reordered } = await this.#selectAffected(subjects);
     if (affected.length > limits.releases) {
       const size = `The change affects ${affected.length} Releases, and a plan covers at most ${limits.releases}`;
       throw new PlanLimitError(`${size}. Split the change`);
@@ -162,9 +170,13 @@ export class Planner {
     const referenced = listReferenced(view, subjects);
     const renderable = affected.filter(({ change }) => change);
     this.#fleet = {
-      ...planFleet(this.ctx, view, renderable),
+      ...planFleet(this.ctx, view, renderable, reordered),
       listAwaited: createAwaitedLister(this.ctx, view, waiting),
     };
+    for (const { subject, exists } of reordered) {
+      const consequences = checkDependencies(subject.base, subject.merged, this.#fleet.releases);
+      if (consequences.length > 0) report.addRelease(subject, exists, { isChanged: true, consequences });
+    }
     const clusters = [...Map.groupBy(renderable, ({ subject }) => view.locate(getSubjectRelease(subject))).values()];
     const limit = Math.min(MAX_PER_CLUSTER, Math.ceil(CONCURRENCY / clusters.length));
     const edits: Edit[] = [];
@@ -216,10 +228,10 @@ export class Planner {
     else if (read) report.addProblem("Unavailable", FORBIDDEN);
   }
 
-  /** `waiting` are the unaffected Releases that may not have deployed the base yet. */
-  async #selectAffected(subjects: readonly Subject[]): Promise<Record<"affected" | "waiting", Candidate[]>> {
+  async #selectAffected(subjects: readonly Subject[]): Promise<SortedCandidates> {
     const waiting: Candidate[] = [];
     const affected: Candidate[] = [];
+    const reordered: Candidate[] = [];
     this.report.examined = 0;
     await this.#forEach(subjects, CONCURRENCY, async (subject) => {
       const candidate = await this.#load(subject);
@@ -227,9 +239,10 @@ export class Planner {
         if (candidate.exists) this.report.examined++;
         if (candidate.isAffected) affected.push(candidate);
         else if (candidate.isBehind || candidate.holds.length > 0) waiting.push(candidate);
+        if (isReordered(candidate)) reordered.push(candidate);
       } else if (candidate.isAffected) this.report.addProblem("Unavailable", FORBIDDEN);
     });
-    return { affected: affected.sort((a, b) => a.subject.key < b.subject.key ? -1 : 1), waiting };
+    return { affected: affected.sort((a, b) => a.subject.key < b.subject.key ? -1 : 1), waiting, reordered };
   }
 
   /** Renders all Releases of a cluster before it predicts one, because they can hand objects over to each other. */
@@ -270,7 +283,10 @@ export class Planner {
       !prediction.consequences.some(({ type, object }) => type === "Reject" && equalJson(object, entry.object))
     );
     const shown = release.spec.render.convert ? omitRootRoutine(prediction) : prediction;
-    const order = [...listOrderNotes(change!, this.#fleet!.releases), ...listNewCycles(change!, this.#fleet!.releases)];
+    const order = [
+      ...listBypassNotes(change!),
+      ...checkDependencies(change!.before?.release, change!.after?.release, this.#fleet!.releases),
+    ];
     this.report.addRelease(subject, exists, {
       ...shown,
       // New Secret data shows in no diff, but a reviewer must learn that it needs no approval.

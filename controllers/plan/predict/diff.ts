@@ -9,6 +9,7 @@ import type { RenderFacts } from "../../../shared/masking/mod.ts";
 import { type ComparedRenders, compareRenders, toReportDiff } from "../../../shared/release/diff/mod.ts";
 
 type Objects = readonly Unstructured[];
+type Spec = Release["spec"];
 
 /** Masks like every other diff. A plan has placeholders for Secret inputs, but the source may contain unencrypted Secrets. */
 export function compareSides(release: Release, from: RenderFacts, to: RenderFacts): ComparedRenders {
@@ -32,31 +33,30 @@ export function toDiff(content: ComparedRenders): Prediction["diff"] {
 }
 
 /**
- * Whether a change leaves the Release's spec as it is. For a Release that was converted from Argo CD or Flux, this
- * ignores `dependsOn`, because adding or removing another application changes that field.
+ * Returns both specs for a comparison. If the Release was converted from Argo CD or Flux, they omit `dependsOn`, because
+ * adding or removing another application changes that field. The planner checks the new dependencies separately.
  */
-export function hasSameSpec({ spec: before }: Release, { spec: after }: Release): boolean {
-  // After Convoy has taken a Flux application over, only the prediction of its Release finds a new dependency cycle.
-  const comparesOrder = !after.convertedFrom || (after.convertedFrom.tool === "Flux" && !after.observeOnly);
-  return comparesOrder
-    ? equalJson(before, after)
-    : equalJson({ ...before, dependsOn: [] }, { ...after, dependsOn: [] });
+function selectSpecs(before: Release, after: Release): [Spec, Spec] {
+  const omitted = after.spec.convertedFrom && { dependsOn: [] };
+  return [{ ...before.spec, ...omitted }, { ...after.spec, ...omitted }];
+}
+
+export function hasSameSpec(before: Release, after: Release): boolean {
+  return equalJson(...selectSpecs(before, after));
 }
 
 /** Lists the changed fields of the spec, except those whose only effect is on the objects. */
 export function listChangedSettings(before: Release, after: Release): string[] {
   const select = (
-    { spec: { source: _source, pinnedInputs: _inputs, convertedFrom: _origin, render, ...settings } }: Release,
+    { source: _source, pinnedInputs: _inputs, convertedFrom: _origin, render, ...settings }: Spec,
   ): Record<string, unknown> => ({
     ...settings,
     "render.targetNamespace": render.targetNamespace,
     "render.helm.upgradeCRDs": render.helm?.upgradeCRDs ?? false,
   });
-  const from = select(before);
-  const to = select(after);
-  // Ignore `dependsOn` if the Release was converted from an Argo CD or Flux object. An edit of another application can
-  // change that field, and it does not affect this application's own objects.
-  if (after.spec.convertedFrom) to["dependsOn"] = from["dependsOn"];
+  const specs = selectSpecs(before, after);
+  const from = select(specs[0]);
+  const to = select(specs[1]);
   return Object.keys({ ...from, ...to }).filter((key) => !equalJson(from[key], to[key])).map((key) => `spec.${key}`);
 }
 

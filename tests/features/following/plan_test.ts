@@ -142,6 +142,23 @@ testFollowing("a cycle between switched applications fails a plan", FLUX_REPOSIT
   );
 });
 
+testFollowing(
+  "a broken switched application does not stop a change to its dependency",
+  FLUX_REPOSITORY,
+  async (root) => {
+    await root.push({
+      "cart/release.yaml": fluxChart("cart", "1"),
+      "pay/release.yaml": configMap("pay", {}, NS),
+      "apps/pay.yaml": documents(kustomization("pay", { wait: true })),
+      "apps/cart.yaml": documents(kustomization("cart", { dependsOn: [{ name: "pay" }] })),
+    });
+    await root.recordSwitched("HelmRelease default/cart");
+    await root.push({ "cart/release.yaml": fluxChart("cart", "1").replace(/^( +chart: +\S+)$/m, "$1-missing") });
+    const report = await root.fleet.plan({ "pay/chart.yaml": fluxChart("pay", "1") });
+    assert.deepEqual(summarize(report), ["Passed", "Install pay.default.c1"]);
+  },
+);
+
 testFollowing("a plan names an Application as Argo CD does", ARGO_REPOSITORY, async ({ fleet }) => {
   const report = await fleet.plan({ "root/tags/shop.web": "1" });
   assert.match(formatPlanText(report), /Applications that are installed:\n {2}shop\.web on c1\n/);
