@@ -1,10 +1,11 @@
 /** Estimates which files an ApplicationSet's Applications read, if Convoy cannot generate those Applications. @module */
 import { posix } from "node:path";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { asStrings, getField, getItems, getObject, getString } from "../../shared/base/json_fields/mod.ts";
+import { getField, getItems, getObject, getString } from "../../shared/base/json_fields/mod.ts";
 import { normalizeGitUrl } from "../../shared/convert/checkout.ts";
 import { toSourcePath } from "../../shared/convert/flux/locate.ts";
 import type { ArtifactCheckout } from "../../shared/convert/follow/artifact_checkout.ts";
+import { listOwnValuesFiles } from "../../shared/convert/follow/failed_inputs.ts";
 import { KUSTOMIZATION_NAMES } from "../../shared/render/pipeline/mod.ts";
 import { ACTION, listGeneratedFolders } from "./entry_points/argocd_graph.ts";
 import { getFolder } from "./entry_points/repository.ts";
@@ -34,13 +35,7 @@ export async function mayReadAny(
     // A path such as `{{path}}` would match every folder, so use the folders that the generators name.
     return path.replace(ACTION, "") === "" && generated.length > 0 ? generated : [path];
   }).map(toPattern);
-  const valuesFiles = sources.flatMap((source) =>
-    asStrings(getField(source, "helm", "valueFiles")).flatMap((file) => {
-      const [, ref, path] = /^\$([^/]+)\/(.+)/.exec(file) ?? [];
-      if (ref) return own.some((other) => other.ref === ref) ? [path!] : [];
-      return own.includes(source) ? [file.startsWith("/") ? file : posix.join(getString(source, "path"), file)] : [];
-    })
-  ).map(toPattern);
+  const valuesFiles = listOwnValuesFiles(sources, own).map(toPattern);
   if (files.some(({ path }) => valuesFiles.some((pattern) => pattern.test(path)))) return true;
   for (const folder of new Set(checkout.listFiles("").map(({ path }) => getFolder(path)))) {
     if (!folders.some((pattern) => pattern.test(folder))) continue;

@@ -84,14 +84,22 @@ function listArgoPaths(following: Following, spec: JsonValue): Paths {
   const own = sources.filter(({ repoURL, targetRevision }) =>
     following.isFollowed(String(repoURL), String(targetRevision || "HEAD"))
   );
-  const valuesFiles = sources.flatMap((source) =>
+  const valuesFiles = toInnerPaths(listOwnValuesFiles(sources, own));
+  return { folders: listTexts(own.map(({ path }) => path)).map(cleanPath), valuesFiles };
+}
+
+/**
+ * Returns the paths of the Helm values files that an Application reads from this repository.
+ * @param own those of the Application's `sources` that name this repository
+ */
+export function listOwnValuesFiles(sources: readonly JsonObject[], own: readonly JsonObject[]): string[] {
+  return sources.flatMap((source) =>
     listTexts(getField(source, "helm", "valueFiles")).flatMap((file) => {
       const [, ref, path = ""] = /^\$([^/]+)\/(.+)/.exec(file) ?? [];
       if (ref) return own.some((other) => other.ref === ref) ? [path] : [];
       return own.includes(source) ? [file.startsWith("/") ? file : posix.join(String(source.path ?? ""), file)] : [];
     })
   );
-  return { folders: listTexts(own.map(({ path }) => path)).map(cleanPath), valuesFiles: toInnerPaths(valuesFiles) };
 }
 
 /**
