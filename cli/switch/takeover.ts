@@ -37,7 +37,7 @@ import { mayPatchObjects } from "./patch_permission.ts";
 import type { Member } from "./units.ts";
 import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 
-/** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
+/** The reasons of the `Applied` condition that allow a takeover. The takeover applies the Render in `status.next`. */
 const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
 /**
  * Matches a warning about a global setting of Argo CD. Such warnings come from the Release that converts the Argo CD

@@ -14,7 +14,7 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE---
 
 type Paths = (string | undefined)[];
 
-/** Bundles by the paths that they were read from. */
+/** The PEM bundles that `systemRoots` has built. The key lists the files and directories that it read. */
 const cache = new Map<string, string>();
 
 /**

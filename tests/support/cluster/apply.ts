@@ -66,7 +66,7 @@ export function release(spec: Partial<ReleaseSpec> = {}, name = "shop"): Release
   };
 }
 
-/** Builds an object in the namespace of the most recently started target. */
+/** Builds an object in the namespace that the current test uses. */
 export function object(apiVersion: string, kind: string, name: string, content: object = {}, metadata: object = {}) {
   return { apiVersion, kind, metadata: { name, namespace, ...metadata }, ...content } as unknown as Unstructured;
 }
